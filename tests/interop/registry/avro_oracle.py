@@ -35,6 +35,8 @@ def is_early_check(error):
 
 
 def outcome_of_text(java, ours):
+    if java == "!unreadable":
+        return "schemas that we refuse because Java cannot read its own text of them" if ours.startswith("!in the canonical") else None
     if java.startswith("!") and ours.startswith("!"):
         return "schemas refused by both"
     if java.startswith("!") and is_early_check(java):

@@ -50,16 +50,25 @@ public final class AvroOracle {
 
     record Parsed(Schema schema, String text) {}
 
+    static Schema.Parser parserOf(List<String> question, boolean isStored) {
+        Schema.Parser parser = new Schema.Parser(isStored ? ANY_STRING : NameValidator.UTF_VALIDATOR).setValidateDefaults(!isStored);
+        question.subList(3, question.size()).forEach(parser::parse);
+        return parser;
+    }
+
     @SuppressWarnings("deprecation")
     static Parsed parse(List<String> question, int which) {
         try {
-            boolean isStored = question.get(0).equals("stored");
-            Schema.Parser parser = new Schema.Parser(isStored ? ANY_STRING : NameValidator.UTF_VALIDATOR);
-            parser.setValidateDefaults(!isStored);
-            question.subList(3, question.size()).forEach(parser::parse);
+            Schema.Parser parser = parserOf(question, question.get(0).equals("stored"));
             List<Schema> referenced = new ArrayList<>(parser.getTypes().values());
             Schema schema = parser.parse(question.get(which));
-            return new Parsed(schema, schema.toString(referenced, false));
+            String text = schema.toString(referenced, false);
+            try {
+                parserOf(question, true).parse(text);
+            } catch (RuntimeException error) {
+                return new Parsed(null, "!unreadable");
+            }
+            return new Parsed(schema, text);
         } catch (RuntimeException | StackOverflowError error) {
             return new Parsed(null, "!" + error.toString().replaceAll("\\p{Cntrl}", " "));
         }
