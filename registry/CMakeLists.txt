@@ -4,6 +4,7 @@ set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 add_subdirectory(schema)
 
 # The formats.
+add_subdirectory(avro)
 
 # The server.
 add_subdirectory(state)
