@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/java_values.h"
+#include "lib/base/ordered_json.h"
 #include "lib/base/saved_text.h"
 #include "lib/base/unicode.h"
 
@@ -128,7 +130,71 @@ std::unexpected<Error> explain_error(std::string_view text) {
                                      : "JSON has ASCII punctuation and strings in double quotes"));
 }
 
+// Builds an OrderedJson from the parser's events. The library's own ordered type searches all keys
+// for each new one, and rounds large integers.
+struct OrderedBuilder {
+    using Kind = OrderedJson::Kind;
+
+    OrderedJson root;
+    std::vector<OrderedJson*> open;
+    std::string next_key;
+
+    OrderedJson& add(Kind kind) {
+        OrderedJson& value = open.empty() ? root : open.back()->children.emplace_back();
+        value.kind = kind;
+        value.key = std::exchange(next_key, {});
+        return value;
+    }
+    bool scalar(Kind kind, std::string text) {
+        add(kind).text = std::move(text);
+        return true;
+    }
+    bool start(Kind kind) {
+        open.push_back(&add(kind));
+        return true;
+    }
+
+    bool null() { return scalar(Kind::null, "null"); }
+    bool boolean(bool value) { return scalar(Kind::boolean, value ? "true" : "false"); }
+    bool number_integer(std::int64_t value) { return scalar(Kind::integer, std::to_string(value)); }
+    bool number_unsigned(std::uint64_t value) {
+        return scalar(Kind::integer, std::to_string(value));
+    }
+    bool number_float(double value, const std::string& given) {
+        const bool is_integer = given.find_first_of(".eE") == std::string::npos;
+        return is_integer ? scalar(Kind::integer, given) : scalar(Kind::real, java::to_text(value));
+    }
+    bool string(const std::string& value) { return scalar(Kind::string, value); }
+    static bool binary(Json::binary_t&) { return false; }
+    bool start_object(std::size_t) { return start(Kind::object); }
+    bool key(const std::string& name) {
+        next_key = name;
+        return true;
+    }
+    bool end_object() {
+        open.back()->index_keys();
+        return end_array();
+    }
+    bool start_array(std::size_t) { return start(Kind::array); }
+    bool end_array() {
+        open.pop_back();
+        return true;
+    }
+    static bool parse_error(std::size_t, const std::string&, const Json::exception&) {
+        return false;
+    }
+};
+
 }  // namespace
+
+Result<OrderedJson> read_ordered_json(std::string_view text) {
+    TRY(check_limits(text));
+    OrderedBuilder builder;
+    if (!Json::sax_parse(text, &builder)) {
+        return explain_error(text);
+    }
+    return std::move(builder.root);
+}
 
 Result<Json> read_json(std::string_view text) {
     TRY(check_limits(text));
