@@ -7,7 +7,7 @@
 namespace millrace {
 namespace {
 
-void append_json_string(std::string& out, std::string_view text) {
+void append_log_string(std::string& out, std::string_view text) {
     out.push_back('"');
     while (!text.empty()) {
         const unicode::Character next = unicode::first_character(text);
@@ -28,9 +28,9 @@ void append_json_string(std::string& out, std::string_view text) {
 
 std::string json_log_fields(std::string_view component, std::string_view message) {
     std::string line = "\"component\":";
-    append_json_string(line, component);
+    append_log_string(line, component);
     line += ",\"message\":";
-    append_json_string(line, message);
+    append_log_string(line, message);
     return line;
 }
 
