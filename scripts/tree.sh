@@ -20,8 +20,9 @@ find "$bin" -maxdepth 1 -type l -printf '%f\n' | while read -r name; do ln -s mi
 loaded=$(libraries_of "${programs[@]/#/$bin/}")
 mapfile -t libraries < <(grep -vE '/(ld-linux[^/]*|lib(c|m|dl|rt|pthread|resolv|anl|util))\.so' <<<"$loaded")
 cp -L "${libraries[@]/#/$sysroot}" "$tree/lib/"
-# The console's page has two libraries, which are embedded in the program.
-scripts/record_packages.sh "$tree" "${libraries[@]}" /usr/share/nodejs/preact/src/preact.js /usr/share/javascript/dygraphs/dygraph.min.js
+# The console's page has two libraries, which are embedded in the program. libprotobuf is linked statically.
+scripts/record_packages.sh "$tree" "${libraries[@]}" /usr/share/nodejs/preact/src/preact.js /usr/share/javascript/dygraphs/dygraph.min.js \
+  /usr/include/google/protobuf/descriptor.h
 
 cp -r examples "$tree/share/millrace/"
 cp -r packaging/tree/. "$tree/"

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import urllib.parse
 
-COMPILED_IN = {"nlohmann-json3-dev", "libcli11-dev", "libboost1.81-dev", "node-preact", "libjs-dygraphs"}
+COMPILED_IN = {"nlohmann-json3-dev", "libcli11-dev", "libboost1.81-dev", "node-preact", "libjs-dygraphs", "libprotobuf-dev"}
 
 
 def check_sbom(checks, root, sysroot=""):
