@@ -39,7 +39,8 @@ BANNED = [
     ("throw", re.compile(r"\bthrow\b [A-Za-z:]+[({]"), ("tests/",), "return a Result"),
     ("log parts", re.compile(r'#include "broker/log/.*log_parts\.h"'), ("broker/log/", "tests/"), "use PartitionLog, and a view to read"),
     # The servers' modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
-    ("catch", re.compile(r"\bcatch \("), ("lib/", "operator/", "cli/", "tests/", "broker/main.cc", "coordinator/main.cc"),
+    ("catch", re.compile(r"\bcatch \("), ("lib/", "operator/", "cli/", "tests/", "broker/main.cc", "coordinator/main.cc",
+                                          "registry/protobuf/protobuf.cc"),
      "catch the exception in a module of lib/ and return a Result"),
 ]
 

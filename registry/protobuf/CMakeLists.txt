@@ -1,0 +1,1 @@
+millrace_module(LINK lib_base registry_schema PRIVATE_LINK ${PROTOBUF_ARCHIVE})

@@ -1,0 +1,194 @@
+#include "registry/protobuf/file_set.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/base/base64.h"
+#include "registry/protobuf/budget.h"
+#include "registry/protobuf/built_in.h"
+#include "registry/protobuf/library.h"
+
+namespace millrace::registry::protobuf {
+namespace {
+
+// The name of a file is no part of its schema. Clients expect this one.
+constexpr std::string_view kRootName = "default";
+
+struct SourceFile {
+    pb::FileDescriptorProto proto;
+    pb::compiler::SourceLocationTable locations;  // empty for a descriptor
+};
+
+class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
+ public:
+    explicit FirstBuildError(const SourceFile& source) : source_(source) {}
+
+    void AddError(const std::string& file, const std::string& element, const pb::Message* part,
+                  ErrorLocation location, const std::string& text) override {
+        if (!message.empty()) {
+            return;
+        }
+        int line = -1;
+        int column = 0;
+        source_.locations.Find(part, location, &line, &column);
+        message = position(line, column) +
+                  (element == file ? "" : unicode::excerpt(element) + ": ") + reason(text);
+    }
+
+    std::string message;
+
+ private:
+    const SourceFile& source_;
+};
+
+Status decode_descriptor(const std::string& bytes, pb::FileDescriptorProto& proto) {
+    if (bytes.size() > kDescriptorBytesMax) {
+        return fail(Errc::too_large,
+                    fmt::format("the descriptor has {} bytes, and the limit is {}; send the text",
+                                bytes.size(), kDescriptorBytesMax));
+    }
+    if (!proto.ParseFromString(bytes)) {
+        return fail(Errc::malformed,
+                    "the schema is neither a .proto file nor a FileDescriptorProto in base64");
+    }
+    if (proto.syntax() == "editions") {
+        return refuse_editions();
+    }
+    proto.clear_name();
+    proto.clear_source_code_info();
+    return {};
+}
+
+Status parse_source(std::string_view text, SourceFile& source) {
+    pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+    FirstSyntaxError errors;
+    pb::io::Tokenizer tokenizer(&input, &errors);
+    pb::compiler::Parser parser;
+    parser.RecordErrorsTo(&errors);
+    parser.RecordSourceLocationsTo(&source.locations);
+    if (!parser.Parse(&tokenizer, &source.proto) || !errors.message.empty()) {
+        return fail(Errc::malformed, errors.message);
+    }
+    delete source.proto.release_source_code_info();  // clearing it would keep the memory
+    return {};
+}
+
+class Loader {
+ public:
+    Loader(pb::DescriptorPool& pool, std::span<const Referenced> references) : pool_(pool) {
+        for (const Referenced& reference : references) {
+            texts_[reference.name] = reference.text;
+        }
+    }
+
+    Result<const pb::FileDescriptor*> load(const std::string& name, std::string_view text) {
+        SourceFile source;
+        const bool is_text = TRY(in_file(name, read(text, source)));
+        importers_.push_back(name);
+        for (const std::string& path : source.proto.dependency()) {
+            TRY(load_import(path));
+        }
+        TRY(in_file(name, budget_.charge_declarations(source.proto, is_text)));
+        // A file may use the newer standard options without importing anything.
+        if (budget_.has_foreign_options() && source.proto.package() != "google.protobuf" &&
+            std::ranges::count(importers_, kDescriptorPath) == 0 &&
+            pool_.FindMessageTypeByName("google.protobuf.FileOptions") == nullptr) {
+            TRY(load_import(std::string(kDescriptorPath)));
+        }
+        importers_.pop_back();
+        source.proto.set_name(name);
+        return in_file(name, build(source));
+    }
+
+ private:
+    template <class T>
+    static Result<T> in_file(const std::string& name, Result<T> result) {
+        if (result || name == kRootName) {
+            return result;
+        }
+        return with_context("in the import " + unicode::excerpt(name), std::move(result));
+    }
+
+    // Returns whether it was a .proto file. Base64 has none of the punctuation of one.
+    Result<bool> read(std::string_view text, SourceFile& source) {
+        TRY(budget_.charge_file(text.size()));
+        const std::string_view trimmed = trim_text(text, " \t\r\n");
+        if (trimmed.empty()) {
+            return fail(Errc::malformed, "the schema is empty");
+        }
+        if (const std::optional<std::string> bytes = from_base64(trimmed)) {
+            TRY(decode_descriptor(*bytes, source.proto));
+            return false;
+        }
+        if (text.starts_with("\xEF\xBB\xBF")) {
+            text.remove_prefix(3);
+        }
+        TRY(budget_.charge_text(text));
+        TRY(parse_source(text, source));
+        return true;
+    }
+
+    Result<const pb::FileDescriptor*> build(const SourceFile& source) {
+        FirstBuildError errors(source);
+        const pb::FileDescriptor* file = pool_.BuildFileCollectingErrors(source.proto, &errors);
+        if (file == nullptr) {
+            return fail(Errc::malformed, errors.message);
+        }
+        return file;
+    }
+
+    Status load_import(const std::string& path) {
+        if (pool_.FindFileByName(path) != nullptr) {
+            return {};
+        }
+        if (std::ranges::count(importers_, path) > 0) {
+            return fail(Errc::malformed, fmt::format("\"{}\" imports itself, directly or not",
+                                                     unicode::excerpt(path)));
+        }
+        if (importers_.size() > kImportDepthMax) {
+            return fail(Errc::too_large,
+                        fmt::format("the chain of imports to \"{}\" is longer than {} files",
+                                    unicode::excerpt(path), kImportDepthMax));
+        }
+        if (const auto given = texts_.find(path); given != texts_.end()) {
+            TRY(load(path, given->second));
+        } else if (path == kDescriptorPath) {
+            SourceFile source;
+            fill_descriptor_file(source.proto);
+            TRY(in_file(path, build(source)));
+        } else if (const std::optional<std::string> text = built_in_text(path)) {
+            TRY(load(path, *text));
+        } else {
+            const std::string message = fmt::format(
+                "the import \"{}\" is not built in, and no reference has that name; register the "
+                "file and add it to the references",
+                unicode::excerpt(path));
+            return in_file(importers_.back(), Status(fail(Errc::malformed, message)));
+        }
+        return {};
+    }
+
+    pb::DescriptorPool& pool_;
+    std::map<std::string_view, std::string_view> texts_;
+    std::vector<std::string> importers_;  // the files that are being loaded, outermost first
+    Budget budget_;
+};
+
+}  // namespace
+
+Result<FileSet> load_files(std::string_view text, std::span<const Referenced> references) {
+    FileSet files{.pool = std::make_unique<pb::DescriptorPool>()};
+    files.root = TRY(Loader(*files.pool, references).load(std::string(kRootName), text));
+    return files;
+}
+
+}  // namespace millrace::registry::protobuf

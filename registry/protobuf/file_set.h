@@ -1,0 +1,23 @@
+// Reads a schema and the files that it imports, and resolves their names.
+#pragma once
+
+#include <google/protobuf/descriptor.h>
+
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "lib/base/result.h"
+#include "registry/schema/schema.h"
+
+namespace millrace::registry::protobuf {
+
+struct FileSet {
+    std::unique_ptr<google::protobuf::DescriptorPool> pool;
+    const google::protobuf::FileDescriptor* root = nullptr;  // owned by the pool
+};
+
+// An import is sought among the references, and then among the built-in files.
+Result<FileSet> load_files(std::string_view text, std::span<const Referenced> references);
+
+}  // namespace millrace::registry::protobuf

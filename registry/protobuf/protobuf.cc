@@ -1,0 +1,83 @@
+#include "registry/protobuf/protobuf.h"
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/descriptor.pb.h>
+
+#include <utility>
+#include <vector>
+
+#include "lib/base/base64.h"
+#include "lib/base/unicode.h"
+#include "registry/protobuf/compatibility.h"
+#include "registry/protobuf/file_set.h"
+#include "registry/protobuf/printer.h"
+
+namespace millrace::registry {
+namespace {
+
+class ProtobufSchema final : public Schema {
+ public:
+    ProtobufSchema(protobuf::FileSet files, std::string canonical)
+        : files_(std::move(files)), canonical_(std::move(canonical)) {}
+
+    const google::protobuf::FileDescriptor& file() const { return *files_.root; }
+
+    std::string canonical() const override { return canonical_; }
+
+    // It has the parts of the canonical text in another order, so printing it cannot fail.
+    std::string normalized() const override {
+        return protobuf::print_file(file(), protobuf::Order::sorted).value_or(canonical_);
+    }
+
+    Result<std::vector<Incompatibility>> check_reads(const Schema& writer,
+                                                     const ComparisonOptions&) const override {
+        const auto* other = dynamic_cast<const ProtobufSchema*>(&writer);
+        if (other == nullptr) {
+            return fail(Errc::invalid_argument, "the writer's schema is not a Protobuf schema");
+        }
+        return protobuf::find_incompatibilities(file(), other->file());
+    }
+
+ private:
+    protobuf::FileSet files_;
+    std::string canonical_;
+};
+
+Result<std::unique_ptr<const Schema>> make_schema(std::string_view text,
+                                                  std::span<const Referenced> references) {
+    protobuf::FileSet files = TRY(protobuf::load_files(text, references));
+    std::string canonical = TRY(protobuf::print_file(*files.root, protobuf::Order::declared));
+    if (canonical != text) {
+        // The canonical text is what gets stored, so it has to be readable and within the limits.
+        files = {};
+        files = TRY(with_context("in the canonical text of the schema",
+                                 protobuf::load_files(canonical, references)));
+    }
+    return std::make_unique<const ProtobufSchema>(std::move(files), std::move(canonical));
+}
+
+}  // namespace
+
+Result<std::unique_ptr<const Schema>> parse_protobuf(std::string_view text,
+                                                     std::span<const Referenced> references) {
+    // libprotobuf would write its warnings to stderr, with the text of the schema in them.
+    [[maybe_unused]] static auto* const former = google::protobuf::SetLogHandler(nullptr);
+    try {
+        return make_schema(text, references);
+    } catch (const google::protobuf::FatalException& fault) {
+        return fail(Errc::malformed,
+                    "libprotobuf cannot process the schema: " + unicode::excerpt(fault.message()));
+    }
+}
+
+Result<std::string> serialized_protobuf(const Schema& schema) {
+    const auto* ours = dynamic_cast<const ProtobufSchema*>(&schema);
+    if (ours == nullptr) {
+        return fail(Errc::invalid_argument, "only a Protobuf schema has a serialized form");
+    }
+    google::protobuf::FileDescriptorProto proto;
+    ours->file().CopyTo(&proto);
+    return to_base64(proto.SerializeAsString());
+}
+
+}  // namespace millrace::registry

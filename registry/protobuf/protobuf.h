@@ -1,0 +1,23 @@
+// Protobuf schemas. docs/registry/protobuf.md states their identity, rules and limits.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "lib/base/result.h"
+#include "registry/schema/schema.h"
+
+namespace millrace::registry {
+
+// The text, and that of each reference, is a .proto file or a FileDescriptorProto in base64. The
+// name of a reference is the path that is imported. Of two with one name, the later one counts.
+Result<std::unique_ptr<const Schema>> parse_protobuf(std::string_view text,
+                                                     std::span<const Referenced> references);
+
+// The FileDescriptorProto in base64, for format=serialized.
+// Errors: invalid_argument (the schema has another format).
+Result<std::string> serialized_protobuf(const Schema& schema);
+
+}  // namespace millrace::registry

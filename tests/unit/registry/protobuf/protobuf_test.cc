@@ -1,0 +1,166 @@
+#include "registry/protobuf/protobuf.h"
+
+#include <array>
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+namespace millrace::registry::protobuf_test {
+
+using Catch::Contains;
+using References = std::vector<Referenced>;
+
+const std::string kProto3 = "syntax = \"proto3\";\n";
+
+std::unique_ptr<const Schema> parsed(const std::string& text, const References& references = {}) {
+    auto schema = parse_protobuf(text, references);
+    INFO((schema ? "" : schema.error().message));
+    REQUIRE(schema.has_value());
+    return std::move(*schema);
+}
+
+std::string refusal(const std::string& text, const References& references = {}) {
+    const auto schema = parse_protobuf(text, references);
+    REQUIRE_FALSE(schema.has_value());
+    return schema.error().to_string();
+}
+
+std::string repeat(const std::string& text, int count) {
+    std::string all;
+    for (int i = 0; i < count; ++i) {
+        all += text;
+    }
+    return all;
+}
+
+// The rules that a change of the message M breaks.
+std::string rules(const std::string& before, const std::string& after) {
+    const auto schema = [](const std::string& body) {
+        return parsed("message A {} message B {} enum E { X = 0; } message M { " + body + " }");
+    };
+    const auto found = schema(after)->check_reads(*schema(before), {});
+    std::string names;
+    for (const Incompatibility& one : found.value()) {
+        names += (names.empty() ? "" : " ") + one.rule;
+    }
+    return names;
+}
+
+TEST_CASE("Protobuf text and its descriptor have one canonical text") {
+    const auto schema = parsed(kProto3 + R"(
+        import "confluent/meta.proto"; package shop;  // a comment
+        message Z { map<string, A> b = 2; message In {}
+          optional string a = 1 [(confluent.field_meta).tags = "PII", json_name = "a",
+            (confluent.field_meta).doc = 'é', debug_redact = true]; }
+        message A {})");
+    CHECK(schema->canonical() == R"(syntax = "proto3";
+package shop;
+
+import "confluent/meta.proto";
+
+message Z {
+  map<string, .shop.A> b = 2;
+  optional string a = 1 [debug_redact = true, (confluent.field_meta) = { doc: "é", tags: ["PII"] }];
+  message In {
+  }
+}
+
+message A {
+}
+)");
+    CHECK(parsed(serialized_protobuf(*schema).value())->canonical() == schema->canonical());
+}
+
+TEST_CASE("Normalizing Protobuf sorts fields, and keeps the indexes of messages and the default") {
+    const auto schema = parsed(R"(message M { map<int32, bool> b = 2; message In {}
+        map<int32, bool> a = 1; enum E { C = 3; B = 2; A = 1; } })");
+    CHECK(schema->normalized() == R"(syntax = "proto2";
+
+message M {
+  map<int32, bool> a = 1;
+  message In {
+  }
+  map<int32, bool> b = 2;
+  enum E {
+    C = 3;
+    A = 1;
+    B = 2;
+  }
+}
+)");
+}
+
+TEST_CASE("The name of a Protobuf option gets a leading dot if it is shadowed") {
+    CHECK_THAT(parsed(R"(package a.confluent; import "confluent/meta.proto";
+                         option (.confluent.file_meta).doc = "x";)")
+                   ->canonical(),
+               Contains("option (.confluent.file_meta) = "));
+}
+
+TEST_CASE("A faulty Protobuf schema is refused with the place and the reason") {
+    CHECK_THAT(refusal(kProto3 + "message M { int32 a = 1 }"), Contains("line 2, column 25: Exp"));
+    CHECK_THAT(refusal(kProto3 + "message M { N a = 1; }"),
+               Contains("line 2, column 13: M.a: \"N\" is not defined"));
+    CHECK_THAT(refusal("import \"a.proto\";"), Contains("no reference has that name"));
+    CHECK_THAT(refusal("import \"a\";", {{"a", "message {"}}), Contains("in the import a: line 1"));
+    CHECK_THAT(refusal("import \"a\";", {{"a", "import \"a\";"}}), Contains("imports itself"));
+    CHECK_THAT(refusal("edition = \"2023\";"), Contains("editions") && Contains("(unsupported)"));
+    CHECK_THAT(refusal("message M { reserved 9 to 2; }"), Contains("ends before it starts"));
+    CHECK_THAT(refusal("abcd"), Contains("neither"));
+    CHECK_THAT(refusal(" \n"), Contains("empty"));
+}
+
+TEST_CASE("The nesting of Protobuf text is limited before it is parsed") {
+    CHECK(parsed(repeat("message M {", 31) + repeat("}", 31) + "//" + repeat("{", 100)));
+    CHECK_THAT(refusal(repeat("message M {", 1000)), Contains("deeper than 64"));
+    CHECK_THAT(refusal("option (a) = {" + repeat("a <", 1000)), Contains("deeper than 64"));
+    CHECK_THAT(refusal(repeat("message M { >", 1000)), Contains("deeper than 64"));
+    CHECK_THAT(refusal("option (a)" + repeat(".b", 1000) + " = 1;"), Contains("64 parts"));
+}
+
+TEST_CASE("Protobuf fields are compared by number") {
+    const std::string pair = "optional int32 a = 1; optional int32 b = 2;";
+    const std::string oneof = "oneof o { int32 a = 1; int32 b = 2; }";
+    const std::string half = "oneof o { int32 a = 1; } optional int32 b = 2;";
+    const std::vector<std::array<std::string, 3>> changes = {
+        {pair, "optional E renamed = 1; optional string c = 3;", ""},
+        {"optional string a = 1;", "repeated bytes a = 1;", ""},
+        {"map<int32, A> a = 1;", "map<int64, A> b = 1;", ""},
+        {"map<int32, A> a = 1;", "", ""},
+        {pair, half, ""},
+        {oneof, pair, ""},
+        {oneof, "oneof p { int32 a = 1; int32 b = 2; int32 c = 3; }", ""},
+        {"message In {}", "", "MESSAGE_REMOVED"},
+        {pair, "optional sint32 a = 1;", "FIELD_SCALAR_KIND_CHANGED"},
+        {"map<int32, A> a = 1;", "map<string, A> a = 1;", "FIELD_SCALAR_KIND_CHANGED"},
+        {"optional bytes a = 1;", "optional A a = 1;", "FIELD_KIND_CHANGED"},
+        {"optional A a = 1;", "optional B a = 1;", "FIELD_NAMED_TYPE_CHANGED"},
+        {"", "required A a = 1;", "REQUIRED_FIELD_ADDED"},
+        {"optional A a = 1;", "required A a = 1;", "REQUIRED_FIELD_ADDED"},
+        {"required A a = 1;", "", "REQUIRED_FIELD_REMOVED"},
+        {"required A a = 1;", "optional A a = 1;", "REQUIRED_FIELD_REMOVED"},
+        {pair, "repeated int32 a = 1;", "FIELD_NUMERIC_LABEL_CHANGED"},
+        {oneof, half, "ONEOF_FIELD_REMOVED"},
+        {pair, oneof, "MULTIPLE_FIELDS_MOVED_TO_ONEOF"},
+        {half, oneof, "FIELD_MOVED_TO_EXISTING_ONEOF"}};
+    for (const auto& [before, after, wanted] : changes) {
+        INFO(before << " becomes " << after);
+        CHECK(rules(before, after) == wanted);
+    }
+    CHECK(parsed("package a;")->check_reads(*parsed("package b;"), {})->at(0).rule ==
+          "PACKAGE_CHANGED");
+}
+
+TEST_CASE("A change in an imported Protobuf message is found, and names its field") {
+    const auto with = [](const std::string& type) {
+        return parsed(kProto3 + "import \"p\"; message M { P p = 1; }",
+                      {{"p", kProto3 + "message P { P next = 1; " + type + " price = 2; }"}});
+    };
+    const auto found = with("string")->check_reads(*with("double"), {});
+    REQUIRE(found->size() == 1);
+    CHECK(found->front().to_string() ==
+          "P.price: field 2 is double in the writer's schema and string in the reader's "
+          "(FIELD_SCALAR_KIND_CHANGED)");
+}
+
+}  // namespace millrace::registry::protobuf_test
