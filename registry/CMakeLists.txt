@@ -5,6 +5,7 @@ add_subdirectory(schema)
 
 # The formats.
 add_subdirectory(avro)
+add_subdirectory(protobuf)
 
 # The server.
 add_subdirectory(state)
