@@ -192,8 +192,8 @@ class LocalCluster {
         }
         const bool on_terminal = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
         const bool stays = !shows || on_terminal;
-        print_addresses(stays ? start_console()
-                              : "not started, because this run is not on a terminal and ends now");
+        const std::string absent = "not started, because this run is not on a terminal and ends now";
+        print_addresses(stays ? start_console() : absent, stays ? start_registry() : absent);
         return stays ? stay() : exit_ok;
     }
 

@@ -15,7 +15,7 @@ void LogReplay::restart(std::int64_t start_offset) {
     x_last_epoch = -1;
 }
 
-Status LogReplay::take(const kafka::FetchResponse::Partition& fetched, Instant now) {
+Status LogReplay::take(const kafka::FetchResponseTopicPartition& fetched, Instant now) {
     std::set<std::pair<std::int64_t, std::int64_t>> coming;  // first offset and producer
     if (fetched.aborted_transactions) {
         for (const auto& transaction : *fetched.aborted_transactions) {

@@ -16,7 +16,7 @@ class LogReplay {
     void restart(std::int64_t start_offset);
     // A record that cannot be applied is logged and skipped. Errors: those of a damaged batch,
     // before which the position stays.
-    Status take(const kafka::FetchResponse::Partition& fetched, Instant now);
+    Status take(const kafka::FetchResponseTopicPartition& fetched, Instant now);
 
     const State& state() const { return x_state; }
     // The offset of the next record.

@@ -14,7 +14,7 @@ constexpr std::int32_t kFetchWaitMs = 1000;
 constexpr std::int32_t kFetchBytes = 1 << 20;
 constexpr Duration kReadRetry = 100ms;
 constexpr Duration kRoundTime = 1s;
-constexpr Duration kIdleTime = 1h;
+constexpr Duration kIdleTime = 3600s;
 
 // A request that names a leader epoch cannot succeed once that is over, so it is not repeated.
 template <class Request>

@@ -175,7 +175,7 @@ runtime::Job<std::int64_t> TopicWriter::produce(Producer producer,
                                        .base_sequence = producer.sequence,
                                        .transactional = true});
     for (const Record& record : records) {
-        builder.add({.timestamp = to_millis(x_loop.wall_now().time_since_epoch()),
+        builder.add({.timestamp = x_loop.wall_now().millis,
                      .key = as_bytes(record.key),
                      .value = record.value ? std::optional(as_bytes(*record.value)) : std::nullopt});
     }

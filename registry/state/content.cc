@@ -33,7 +33,7 @@ Result<std::vector<Reference>> read_references(const OrderedJson* list) {
 
 std::string guid_text(const Guid& guid) {
     std::string text = to_hex(as_bytes(std::string_view(guid.data(), guid.size())));
-    for (const std::size_t at : {20, 16, 12, 8}) {
+    for (const std::size_t at : {20U, 16U, 12U, 8U}) {
         text.insert(at, 1, '-');
     }
     return text;
