@@ -70,6 +70,7 @@ millrace_fuzz_target(backup_formats LINK broker_archive)
 millrace_fuzz_target(operator_texts LINK operator_server operator_local operator_importer_strimzi operator_importer_bitnami nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_rules LINK operator_local nlohmann_json::nlohmann_json)
 millrace_fuzz_target(operator_api LINK operator_local tests_support nlohmann_json::nlohmann_json)
+millrace_fuzz_target(registry_api LINK registry_api registry_avro)
 millrace_fuzz_target(console LINK console nlohmann_json::nlohmann_json)
 millrace_fuzz_target(command_lines LINK cli cli_container)
 

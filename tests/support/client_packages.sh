@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# client_packages.sh confluent-kafka|kafkajs|chdb: prints the folder to import this client from. Fetched from PyPI or npm on the first
+# client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb: prints the folder to import this client from. Fetched from PyPI or npm on the first
 # call and kept in ${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients. Exit 77 (skipped) when it cannot be had.
 set -euo pipefail
 
-client=${1:?usage: client_packages.sh confluent-kafka|kafkajs|chdb}
+client=${1:?usage: client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb}
 folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/$client
 case $client in
   confluent-kafka) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --target "$folder" confluent-kafka==2.6.1) ;;
+  serializers) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$folder" 'confluent-kafka[avro,json,protobuf]==2.16.0') ;;
+  serializers-js) install=(npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" @confluentinc/schemaregistry@1.5.0); modules=/node_modules ;;
   chdb) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-deps --no-compile --target "$folder" chdb-core==26.11.1) ;;
   kafkajs) install=(npm install --silent --no-audit --no-fund --prefix "$folder" kafkajs@2.2.4); modules=/node_modules ;;
   *) echo "client_packages.sh: no client named $client" >&2; exit 2 ;;

@@ -1,0 +1,224 @@
+#include <fmt/format.h>
+
+#include <catch2/catch.hpp>
+
+#include "lib/base/random.h"
+#include "registry/api/dependencies.h"
+#include "registry/state/subject.h"
+#include "tests/support/memory_registry.h"
+
+namespace {
+
+using namespace millrace;
+using namespace millrace::registry;
+using testing::MemoryRegistry;
+
+std::string record_of(std::string_view name, std::string_view fields = "") {
+    return fmt::format(R"({{"type":"record","name":"{}","fields":[{}]}})", name, fields);
+}
+
+std::string body_of(std::string_view schema, std::string_view more = "") {
+    return fmt::format(R"({{"schema":{}{}}})", json_string(schema), more);
+}
+
+// The id of an answer, or its error code.
+int number_of(const Reply& reply) {
+    const auto object = read_object(reply.body);
+    return object ? number_in(*object, reply.status == 200 ? "id" : "error_code").value_or(0) : 0;
+}
+
+int add(MemoryRegistry& memory, std::string_view subject, std::string_view schema,
+        std::string_view more = "") {
+    return number_of(
+        memory.ask(fmt::format("POST /subjects/{}/versions", subject), body_of(schema, more)));
+}
+
+constexpr std::string_view kOptional = R"({"name":"a","type":"int","default":0})";
+constexpr std::string_view kRequired = R"({"name":"a","type":"int"})";
+
+}  // namespace
+
+TEST_CASE("An id stands for one schema in all subjects of a context") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "a", R"({"type": "string"})") == 1);
+    REQUIRE(memory.log ==
+            std::vector<Record>{
+                {R"({"keytype":"SCHEMA","subject":"a","version":1,"magic":1})",
+                 R"({"subject":"a","version":1,"id":1,"schema":"\"string\"","deleted":false})"}});
+    REQUIRE(add(memory, "a", R"("string")") == 1);
+    REQUIRE(memory.log.size() == 1);
+    REQUIRE(add(memory, "b%2Fc", R"("string")") == 1);
+    REQUIRE(add(memory, "d", R"("string")", R"(,"metadata":{"properties":{"k":"v"}})") == 2);
+    REQUIRE(add(memory, ":.x:e", R"("int")") == 1);
+    REQUIRE(memory.ask("GET /subjects").body == R"([":.x:e","a","b/c","d"])");
+    REQUIRE(memory.ask("GET /contexts/.x/subjects").body == R"([":.x:e"])");
+    REQUIRE(memory.ask("GET /subjects?offset=1&limit=2").body == R"(["a","b/c"])");
+    REQUIRE(memory.ask("GET /schemas/ids/1/schema?subject=e").body == R"("int")");
+    REQUIRE(memory.ask("GET /schemas/ids/1/subjects").body == R"(["a","b/c"])");
+    // The MD5 of the text.
+    REQUIRE(memory.ask("GET /schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d/ids").body ==
+            R"([{"context":".","id":1}])");
+}
+
+TEST_CASE("Refusals have Confluent's codes") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "a", record_of("A")) == 1);
+    const auto [line, body, code] = GENERATE(table<std::string, std::string, int>({
+        {"GET /associations/resources/-/t", "", 404},
+        {"PUT /subjects", "", 405},
+        {"GET /subjects/b/versions", "", 40401},
+        {"GET /subjects/a/versions/2", "", 40402},
+        {"GET /schemas/ids/2", "", 40403},
+        {"POST /subjects/a", body_of(R"("int")"), 40403},
+        {"DELETE /subjects/a?permanent=true", "", 40405},
+        {"DELETE /subjects/a/versions/1?permanent=True", "", 40407},
+        {"GET /config/a", "", 40408},
+        {"GET /mode/a", "", 40409},
+        {"POST /subjects/a/versions", body_of(record_of("A", kRequired)), 40901},
+        {"POST /subjects/a/versions", body_of("{"), 42201},
+        {"POST /subjects/a/versions", body_of(R"("int")", R"(,"schemaType":"XML")"), 42201},
+        {"POST /subjects/a/versions", "[" + std::string(30'000, ',') + "]", 400},
+        {"GET /subjects/a/versions/0", "", 42202},
+        {"PUT /config", R"({"compatibility":"SOME"})", 42203},
+        {"PUT /config", R"({"compatibility":"NONE","defaultRuleSet":{"a":1}})", 42203},
+        {"PUT /mode", R"({"mode":"SOME"})", 42204},
+        {"PUT /mode", R"({"mode":"IMPORT"})", 42205},
+        {"POST /subjects/b/versions", body_of(R"("int")", R"(,"id":9)"), 42205},
+        {"POST /subjects/%FF/versions", body_of(R"("int")"), 42208},
+    }));
+    INFO(line);
+    REQUIRE(number_of(memory.ask(line, body)) == code);
+    REQUIRE(memory.log.size() == 1);
+}
+
+TEST_CASE("The level chooses the direction and the versions of a comparison") {
+    const auto [level, verdict] = GENERATE(table<std::string, int>({{"NONE", 3},
+                                                                    {"BACKWARD", 3},
+                                                                    {"FORWARD_TRANSITIVE", 3},
+                                                                    {"FULL", 3},
+                                                                    {"BACKWARD_TRANSITIVE", 40901},
+                                                                    {"FULL_TRANSITIVE", 40901}}));
+    MemoryRegistry memory;
+    REQUIRE(memory.ask("PUT /config", fmt::format(R"({{"compatibility":"{}"}})", level)).status ==
+            200);
+    REQUIRE(memory.ask("GET /config/a?defaultToGlobal=true").body ==
+            fmt::format(R"({{"compatibilityLevel":"{}"}})", level));
+    REQUIRE(add(memory, "a", record_of("A")) == 1);
+    REQUIRE(add(memory, "a", record_of("A", kOptional)) == 2);
+    REQUIRE(add(memory, "a", record_of("A", kRequired)) == verdict);
+}
+
+TEST_CASE("A referenced version stays, and chains of references are bounded") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "s0", record_of("R0")) == 1);
+    const auto link = [&memory](std::size_t n) {
+        return add(memory, fmt::format("s{}", n), record_of(fmt::format("R{}", n)),
+                   fmt::format(R"(,"references":[{{"name":"R{0}","subject":"s{0}","version":1}}])",
+                               n - 1));
+    };
+    REQUIRE(link(2) == 42201);
+    REQUIRE(link(1) == 2);
+    REQUIRE(memory.ask("GET /subjects/s0/versions/1/referencedby").body == "[2]");
+    REQUIRE(number_of(memory.ask("DELETE /subjects/s0")) == 42206);
+    REQUIRE(memory.ask("DELETE /subjects/s1").body == "[1]");
+    REQUIRE(memory.ask("DELETE /subjects/s0").body == "[1]");
+    REQUIRE(number_of(memory.ask("DELETE /subjects/s0?permanent=true")) == 42206);
+    for (std::size_t n = 2; n <= kReferenceDepthMax; ++n) {
+        const std::string subject = fmt::format("s{}", n);
+        const Record record = schema_record(
+            subject, 1,
+            {.id = static_cast<std::int32_t>(n + 1),
+             .content = {.text = subject, .references = {{"R", fmt::format("s{}", n - 1), 1}}}});
+        REQUIRE(memory.state.apply(record.key, record.value));
+    }
+    REQUIRE(dependencies_of(memory.state, ".", {.references = {{"R", "s99", 1}}})->size() == 100);
+    REQUIRE(!dependencies_of(memory.state, ".", {.references = {{"R", "s100", 1}}}));
+}
+
+TEST_CASE("Foreign records keep their text, their members and their keys") {
+    MemoryRegistry memory;
+    const std::string key = R"({"subject": "a", "version": 1, "magic": 1, "keytype": "SCHEMA"})";
+    REQUIRE(memory.append({key, R"({"id":7,"schema":"{ \"type\": \"int\" }","ts":5})"}));
+    REQUIRE(memory.append(schema_record("b", 1, {.id = 8, .content = {.text = "no schema"}})));
+    REQUIRE(!memory.append(schema_record("c", 1, {.id = 7, .content = {.text = "other"}})));
+    REQUIRE(add(memory, "a", R"("int")") == 7);
+    REQUIRE(memory.ask("GET /schemas/ids/8/schema").body == "no schema");
+    REQUIRE(add(memory, "b", R"("int")") == 42201);
+    REQUIRE(memory.ask("DELETE /subjects/a/versions/latest").body == "1");
+    REQUIRE(memory.log.back().value ==
+            R"({"subject":"a","version":1,"id":7,"schema":"{ \"type\": \"int\" }","ts":5,)"
+            R"("deleted":true})");
+    REQUIRE(memory.ask("DELETE /subjects/a/versions/1?permanent=true").body == "1");
+    memory.compact_and_restart();
+    REQUIRE(memory.state.versions("a") == nullptr);
+}
+
+TEST_CASE("Cleared versions do not return when their subject is deleted again") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "a", record_of("A")) == 1);
+    REQUIRE(add(memory, "a", record_of("A", kOptional)) == 2);
+    REQUIRE(memory.ask("DELETE /subjects/a").body == "[1,2]");
+    REQUIRE(memory.append({Key{KeyType::clear_subject, "a"}.to_string(), "{}"}));
+    REQUIRE(add(memory, "a", R"("int")") == 3);
+    REQUIRE(memory.ask("DELETE /subjects/a").body == "[1]");
+    memory.compact_and_restart();
+    REQUIRE(memory.ask("GET /subjects").body == "[]");
+}
+
+TEST_CASE("An import keeps ids, versions and text, and overwrites nothing") {
+    MemoryRegistry memory;
+    REQUIRE(memory.ask("PUT /mode", R"({"mode":"IMPORT"})").status == 200);
+    REQUIRE(add(memory, "a", R"({"type":"int"})", R"(,"id":50,"version":4)") == 50);
+    REQUIRE(add(memory, "a", R"({"type":"int"})", R"(,"id":50,"version":4)") == 50);
+    REQUIRE(add(memory, "b", R"("string")", R"(,"id":50)") == 42205);
+    REQUIRE(add(memory, "a", R"("string")", R"(,"id":51,"version":4)") == 42205);
+    REQUIRE(memory.ask("GET /subjects/a/versions/4/schema").body == R"({"type":"int"})");
+    REQUIRE(memory.ask("PUT /mode", R"({"mode":"READONLY"})").status == 200);
+    REQUIRE(add(memory, "a", R"("int")") == 50);
+    REQUIRE(add(memory, "a", R"("long")") == 42205);
+    REQUIRE(memory.ask("DELETE /mode").status == 200);
+    REQUIRE(add(memory, "a", R"("long")") == 51);
+    REQUIRE(memory.ask("GET /subjects/a/versions").body == "[4,5]");
+}
+
+TEST_CASE("Rights on a subject are those on its topic, also behind an alias") {
+    REQUIRE(topic_of(":.x:shop.orders-value") == "shop.orders");
+    REQUIRE(topic_of("acme/money.proto") == "acme_money.proto");
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "mine-value", record_of("A")) == 1);
+    REQUIRE(add(memory, "theirs-value", record_of("B")) == 2);
+    REQUIRE(memory.ask("PUT /config/mine-key", R"({"alias":"theirs-value"})").status == 200);
+    const TopicOperations operations{{"mine", (1 << 4) | (1 << 8)}};
+    memory.operations = &operations;
+    REQUIRE(memory.ask("GET /subjects").body == R"(["mine-value"])");
+    REQUIRE(add(memory, "mine-value", record_of("A", kOptional)) == 3);
+    REQUIRE(add(memory, "theirs-value", record_of("B")) == 40301);
+    REQUIRE(add(memory, ":.x:mine", record_of("C"),
+                R"(,"references":[{"name":"B","subject":":.:theirs-value","version":1}])") == 40301);
+    for (const char* const line : {"GET /schemas/ids/2?subject=mine-value", "DELETE /config",
+                                   "GET /subjects/mine-key/versions/1", "DELETE /subjects/mine-value"}) {
+        INFO(line);
+        REQUIRE(memory.ask(line).status == 403);
+    }
+}
+
+TEST_CASE("Deletions and compaction never let an id return") {
+    MemoryRegistry memory;
+    Random random(60);
+    int highest = 0;
+    for (int step = 0; step < 300; ++step) {
+        const std::string subject = fmt::format("s{}", random.below(3));
+        if (random.below(2) == 0) {
+            const int id = add(memory, subject,
+                               fmt::format(R"({{"type":"int","step":{}}})", step));
+            REQUIRE(id == ++highest);
+            continue;
+        }
+        const std::string path = subject + (random.below(2) == 0 ? "" : "/versions/latest");
+        memory.ask("DELETE /subjects/" + path);
+        memory.ask(fmt::format("DELETE /subjects/{}?permanent={}", path, random.below(3) != 0));
+        const std::string before = memory.ask("GET /schemas?deleted=true").body;
+        memory.compact_and_restart();
+        REQUIRE(memory.ask("GET /schemas?deleted=true").body == before);
+    }
+}
