@@ -4,5 +4,6 @@ set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 add_subdirectory(schema)
 
 # The formats.
+add_subdirectory(json_schema)
 
 # The server.

@@ -1,0 +1,38 @@
+// Says whether a schema accepts a value, or that it cannot tell.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "lib/java/re2_pattern.h"
+#include "registry/json_schema/bounds.h"
+#include "registry/json_schema/node.h"
+
+namespace millrace::registry::json_schema {
+
+// The order makes std::min a conjunction and std::max a disjunction.
+enum class Answer : std::uint8_t { no, unknown, yes };
+
+class Validator {
+ public:
+    explicit Validator(Work& work) : x_work(work) {}
+
+    Answer accepts(const Node& schema, const OrderedJson& value);
+    Answer accepts_name(const Node& schema, std::string_view name);
+    // Whether the pattern is found in the text. It is unknown wherever RE2 and ECMAScript may differ.
+    Answer matches(std::string_view pattern, std::string_view text);
+
+ private:
+    Answer meets(const Assertions& own, const OrderedJson& value);
+    Answer meets_in_place(const Node& schema, const OrderedJson& value);
+    Answer accepts_items(const Node& schema, const OrderedJson& array);
+    Answer accepts_members(const Node& schema, const OrderedJson& object);
+    std::string counted_identity(const OrderedJson& value);
+
+    Work& x_work;
+    std::map<std::string_view, std::optional<kafka::Re2Pattern>> x_patterns;
+};
+
+}  // namespace millrace::registry::json_schema
