@@ -6,6 +6,7 @@ add_subdirectory(schema)
 # The formats.
 add_subdirectory(avro)
 add_subdirectory(protobuf)
+add_subdirectory(json_schema)
 
 # The server.
 add_subdirectory(state)
