@@ -192,7 +192,8 @@ class LocalCluster {
         }
         const bool on_terminal = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
         const bool stays = !shows || on_terminal;
-        const std::string absent = "not started, because this run is not on a terminal and ends now";
+        const std::string absent =
+            "not started, because this run is not on a terminal and ends now";
         print_addresses(stays ? start_console() : absent, stays ? start_registry() : absent);
         return stays ? stay() : exit_ok;
     }
@@ -311,10 +312,11 @@ class LocalCluster {
         const std::string bin = shown_path(x_invocation.bin_directory);
         const std::string first = x_kafka.address.substr(0, x_kafka.address.find(','));
         const std::string url = api_server_url(x_plan.directory);
-        fmt::print("\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n  Registry    {}\n"
-                   "  Console     {}\n\n",
-                   x_kafka.address + x_kafka.remark(),
-                   x_coordinator.address + x_coordinator.remark(), url, registry, console);
+        fmt::print(
+            "\n  Kafka       {}\n  ZooKeeper   {}\n  Kubernetes  {}\n  Registry    {}\n"
+            "  Console     {}\n\n",
+            x_kafka.address + x_kafka.remark(), x_coordinator.address + x_coordinator.remark(), url,
+            registry, console);
         for (const std::uint16_t port : kTutorialPorts) {
             if (std::ranges::find(x_forwarded, port) != x_forwarded.end()) {
                 fmt::print("  localhost:{} leads there too{}\n", port, remark_on(port));

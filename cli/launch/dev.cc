@@ -341,8 +341,8 @@ class DevServers {
             "  {}/kafka-console-consumer.sh --bootstrap-server {} --topic test "
             "--from-beginning\n\n"
             "Ctrl-C ends both servers.\n",
-            to_millis(taken), x_plan.directory, broker, coordinator, registry, console, bin, broker, bin,
-            broker);
+            to_millis(taken), x_plan.directory, broker, coordinator, registry, console, bin, broker,
+            bin, broker);
     }
 
     void stop(Server& server) {

@@ -27,15 +27,19 @@ constexpr std::array kRegistryOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
     Option{"command-config", "file", "The properties of the registry's client, such as its login."},
     Option{"topic", "name", "The topic that holds the schemas; default _schemas."},
-    Option{"confluent-group", "name",
-           "The group of Confluent's registry; default schema-registry. Nothing is written while it has members."},
+    Option{
+        "confluent-group", "name",
+        "The group of Confluent's registry; default schema-registry. Nothing is written while it has members."},
     Option{"port", "number", "The port to listen on; default 8081."},
-    Option{"listen", "address",
-           "The address to listen on; default 127.0.0.1. Any but a loopback address needs --login-mechanism or --no-login."},
-    Option{"advertised-address", "host[:port]",
-           "Where the other replicas reach this one; default the address of --listen, or the name of this machine."},
-    Option{"login-mechanism", "name",
-           "Ask for the name and password of a Kafka user, and check them with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."},
+    Option{
+        "listen", "address",
+        "The address to listen on; default 127.0.0.1. Any but a loopback address needs --login-mechanism or --no-login."},
+    Option{
+        "advertised-address", "host[:port]",
+        "Where the other replicas reach this one; default the address of --listen, or the name of this machine."},
+    Option{
+        "login-mechanism", "name",
+        "Ask for the name and password of a Kafka user, and check them with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."},
     Option{"no-login", "", "Let everyone who can reach the registry read and change all schemas."},
     Option{"tls-certificate", "file", "Serve HTTPS with this PEM certificate and its chain."},
     Option{"tls-key", "file", "The PEM key of that certificate."},
@@ -61,7 +65,9 @@ struct RegistryPlan {
 };
 
 Status check_combination(const Options& options) {
-    const auto misuse = [](std::string text) { return fail(Errc::invalid_argument, std::move(text)); };
+    const auto misuse = [](std::string text) {
+        return fail(Errc::invalid_argument, std::move(text));
+    };
     if (!options.has("bootstrap-server")) {
         return misuse("--bootstrap-server is required");
     }
@@ -96,7 +102,8 @@ Status check_combination(const Options& options) {
 Result<runtime::Endpoint> advertised_address(const Options& options, const std::string& listen) {
     const auto given = options.text("advertised-address");
     if (!given) {
-        return runtime::Endpoint{is_wildcard_host(listen) ? runtime::canonical_host_name() : listen};
+        return runtime::Endpoint{is_wildcard_host(listen) ? runtime::canonical_host_name()
+                                                          : listen};
     }
     const bool has_port = given->contains(':') && !given->ends_with(']');
     auto address = runtime::Endpoint::parse(has_port ? *given : *given + ":0");

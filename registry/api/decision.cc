@@ -95,6 +95,11 @@ Verdict check_storable(const std::vector<Record>& records) {
 }  // namespace
 
 Decision decide(const Question& question) {
+    if (const Findings* const findings = question.findings) {
+        for (const auto& [content, hash] : findings->hashed) {
+            content->printed_hashes[findings->is_normalized ? 1 : 0] = hash;
+        }
+    }
     Outcome outcome = dispatch(question);
     if (!outcome) {
         return {.reply = std::move(outcome).error()};

@@ -37,21 +37,21 @@ std::uint32_t printed_hash(std::string_view text) {
     return static_cast<std::uint32_t>(std::hash<std::string_view>()(text)) | 1U;
 }
 
-ContentPtr find_twin(const Examination& work, const Formats& formats, const std::string& text) {
+ContentPtr find_twin(const Examination& work, const Formats& formats, Findings& findings) {
+    const std::string& text = findings.content.text;
     const std::uint32_t wanted = printed_hash(text);
-    for (const ContentPtr& candidate : work.candidates) {
-        if (candidate->text == text) {
-            return candidate;
+    for (const auto& [content, hash] : work.candidates) {
+        if (content->text == text) {
+            return content;
         }
-        auto& hash = candidate->printed_hashes[work.normalizes ? 1 : 0];
-        if (const std::uint32_t known = hash.load(); known != 0 && known != wanted) {
+        if (hash != 0 && hash != wanted) {
             continue;
         }
-        const auto schema = parse_content(formats, *candidate, work.dependencies);
+        const auto schema = parse_content(formats, *content, work.dependencies);
         const std::string ours = schema ? printed(**schema, work.normalizes) : "";
-        hash.store(printed_hash(ours));
+        findings.hashed.push_back({content, printed_hash(ours)});
         if (ours == text) {
-            return candidate;
+            return content;
         }
     }
     return nullptr;
@@ -85,10 +85,10 @@ Status compare_with(const Examination& work, const Formats& formats, const Schem
 Result<Findings> examine(const Examination& work, const Formats& formats) {
     const ParsedSchema schema = TRY(
         with_context("Invalid schema", parse_content(formats, work.content, work.dependencies)));
-    Findings findings{.content = work.content};
+    Findings findings{.content = work.content, .is_normalized = work.normalizes};
     findings.content.text = work.serializes ? TRY(formats.serialize_protobuf(*schema))
                                             : printed(*schema, work.normalizes);
-    findings.twin = find_twin(work, formats, findings.content.text);
+    findings.twin = find_twin(work, formats, findings);
     for (const EarlierVersion& earlier : work.earlier) {
         if (findings.twin || !findings.flaws.empty()) {
             break;

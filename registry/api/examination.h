@@ -32,12 +32,20 @@ struct EarlierVersion {
     Dependencies dependencies;
 };
 
+// A stored schema with the same references, which another program may have printed.
+struct Candidate {
+    ContentPtr content;
+    std::uint32_t printed_hash = 0;  // 0: not known
+};
+
 struct Findings {
     std::optional<Reply> refusal;
-    std::string source;  // the text that was examined
+    std::string source;              // the text that was examined
     Content content;                 // with the text as it would be stored
     ContentPtr twin;                 // the candidate that is the same schema
     std::vector<std::string> flaws;  // empty: compatible
+    std::vector<Candidate> hashed;   // those that had to be parsed
+    bool is_normalized = false;
 };
 
 struct Examination {
@@ -45,8 +53,7 @@ struct Examination {
     Dependencies dependencies;
     bool normalizes = false;
     bool serializes = false;  // the text becomes a FileDescriptorProto in base64
-    // Stored schemas with the same references, which another program may have printed.
-    std::vector<ContentPtr> candidates;
+    std::vector<Candidate> candidates;
     // They are compared only if no candidate is the same.
     std::vector<EarlierVersion> earlier;
     bool checks_backward = false;

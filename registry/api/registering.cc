@@ -86,7 +86,8 @@ OrRefusal<Examination> examination_of(const Offer& offer) {
                      .normalizes = offer.normalizes};
     for (const Version* const version : offer.versions) {
         if (is_candidate(offer, *version->content)) {
-            work.candidates.push_back(version->content);
+            work.candidates.push_back(
+                {version->content, version->content->printed_hashes[offer.normalizes ? 1 : 0]});
         }
     }
     return work;
@@ -187,9 +188,10 @@ OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
     const std::int64_t next = all == nullptr ? 1 : std::int64_t{all->back().number} + 1;
     const std::int32_t given = offer.question.call.version;
     if (given > 0 && state.version(offer.subject, given) != nullptr) {
-        return refuse(Code::not_permitted,
-                      fmt::format("Version {} of the subject '{}' exists, and cannot be overwritten",
-                                  given, offer.subject));
+        return refuse(
+            Code::not_permitted,
+            fmt::format("Version {} of the subject '{}' exists, and cannot be overwritten", given,
+                        offer.subject));
     }
     if (given > 0 && is_import) {
         return given;

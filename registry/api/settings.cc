@@ -36,8 +36,8 @@ OrRefusal<std::string> choice_in(const OrderedJson& object, std::string_view mem
     }
     const std::string value = upper_case(object.find(member)->text);
     if (std::ranges::find(choices, value) == choices.end()) {
-        return refuse(code,
-                      fmt::format("Invalid {}. Valid values are {}", member, fmt::join(choices, ", ")));
+        return refuse(
+            code, fmt::format("Invalid {}. Valid values are {}", member, fmt::join(choices, ", ")));
     }
     return json_string(value);
 }

@@ -50,9 +50,10 @@ runtime::Job<Election::Writer> Election::writer(Instant deadline) {
     }
     while (!x_writer) {
         if (x_loop.now() >= deadline) {
-            co_return fail(Errc::timed_out,
-                           fmt::format("The group {} has not elected a writer: {}", x_coordinator.key,
-                                       x_problem.empty() ? "it is rebalancing" : x_problem));
+            co_return fail(
+                Errc::timed_out,
+                fmt::format("The group {} has not elected a writer: {}", x_coordinator.key,
+                            x_problem.empty() ? "it is rebalancing" : x_problem));
         }
         (void)co_await x_elected.wait(deadline - x_loop.now());
     }
@@ -126,11 +127,12 @@ runtime::Job<> Election::join() {
 runtime::Job<> Election::send_heartbeats() {
     for (;;) {
         (void)co_await x_pause.wait(kHeartbeatPause);
-        const auto response = CO_TRY(co_await ask(
-            x_cluster, x_coordinator,
-            kafka::HeartbeatRequest{
-                .group_id = x_coordinator.key, .generation_id = x_generation, .member_id = x_member},
-            {.versions = {0, 3}}));
+        const auto response =
+            CO_TRY(co_await ask(x_cluster, x_coordinator,
+                                kafka::HeartbeatRequest{.group_id = x_coordinator.key,
+                                                        .generation_id = x_generation,
+                                                        .member_id = x_member},
+                                {.versions = {0, 3}}));
         CO_TRY(check_membership(kafka::top_error(response)));
     }
 }

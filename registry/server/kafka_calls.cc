@@ -22,9 +22,9 @@ Status check_code(kafka::ErrorCode code, std::string_view action) {
     if (code == kafka::ErrorCode::none) {
         return {};
     }
-    return fail(Errc::io_error, fmt::format("{}: {} ({})", action,
-                                            trim_text(kafka::message_of(code), ". "),
-                                            kafka::name_of(code)));
+    return fail(Errc::io_error,
+                fmt::format("{}: {} ({})", action, trim_text(kafka::message_of(code), ". "),
+                            kafka::name_of(code)));
 }
 
 }  // namespace millrace::registry

@@ -37,8 +37,8 @@ Result<Logins::SessionPtr> Logins::open(const std::string& header) const {
     auto session = std::make_shared<Session>();
     session->user = user;
     session->expiry = x_loop.now() + kSessionTime;
-    session->cluster = std::make_unique<kafka::ClusterClient>(x_loop, x_network,
-                                                              x_options.bootstrap, std::move(options));
+    session->cluster = std::make_unique<kafka::ClusterClient>(
+        x_loop, x_network, x_options.bootstrap, std::move(options));
     return session;
 }
 
@@ -103,7 +103,8 @@ runtime::Job<> Logins::ask_operations(Session& session, std::vector<std::string>
 runtime::Job<> Logins::learn(Session& session, const std::set<std::string>& topics) {
     constexpr std::size_t kTopicsPerRequest = 1000;
     if (session.operations.size() + topics.size() > kSessionTopicsMax) {
-        std::erase_if(x_sessions, [&](const auto& entry) { return entry.second.get() == &session; });
+        std::erase_if(x_sessions,
+                      [&](const auto& entry) { return entry.second.get() == &session; });
     }
     for (auto at = topics.begin(); at != topics.end();) {
         std::vector<std::string> some;

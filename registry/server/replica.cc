@@ -9,6 +9,7 @@ namespace millrace::registry {
 namespace {
 
 constexpr Duration kForwardRetry = 250ms;
+constexpr int kWriteTries = 3;
 
 bool is_from_a_non_writer(const Reply& reply) {
     const auto body = reply.status == 500 ? read_object(reply.body) : OrderedJson();
@@ -40,8 +41,8 @@ runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) 
     Request request{.http = std::move(http), .deadline = x_loop.now() + kRequestTime};
     // Probes ask for the root, which shows only whether the topic has been read.
     if (x_logins && request.http.path != "/") {
-        auto session = co_await x_logins->log_in(request.http.headers["authorization"],
-                                                 request.deadline);
+        auto session =
+            co_await x_logins->log_in(request.http.headers["authorization"], request.deadline);
         if (!session && session.error().code == Errc::invalid_argument) {
             log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
                         "A request from {} is refused: {}", peer, session.error().message);
@@ -67,9 +68,8 @@ runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) 
 runtime::Job<Findings> Replica::examine(Examination work) {
     co_return co_await runtime::Answer<Findings>([&](auto then) {
         const bool is_taken = x_workers.submit([this, then, work = std::move(work)] {
-            x_loop.post([then, findings = work.run(x_formats)]() mutable {
-                then(std::move(findings));
-            });
+            x_loop.post(
+                [then, findings = work.run(x_formats)]() mutable { then(std::move(findings)); });
         });
         if (!is_taken) {
             then(fail(Errc::busy, "too many schemas wait to be parsed"));
@@ -157,7 +157,11 @@ runtime::Job<Reply> Replica::write_in_turn(const Request& request) {
     }
     x_is_writing = true;
     Result<Reply> reply = co_await write(request);
-    for (int tries = 1; tries < 3 && !reply && reply.error().code == Errc::conflict; ++tries) {
+    const auto deserves_retry = [&request](Errc code) {
+        return code == Errc::conflict || (code == Errc::io_error && may_repeat(request.call));
+    };
+    for (int tries = 1; tries < kWriteTries && !reply && deserves_retry(reply.error().code);
+         ++tries) {
         reply = co_await write(request);
     }
     x_is_writing = false;

@@ -83,7 +83,8 @@ class HttpRegistry final : public Server {
         if (const auto host = request.headers.find("host");
             x_checks_host && host != request.headers.end()) {
             const auto named = runtime::Endpoint::parse(host->second);
-            const std::string name = lower_case(named ? named->host : trim_text(host->second, "[]"));
+            const std::string name =
+                lower_case(named ? named->host : trim_text(host->second, "[]"));
             if (!is_loopback_host(name) && name != lower_case(x_options.advertised.host)) {
                 return refuse(Code::forbidden,
                               "This registry listens on loopback, and is not known as " + name +

@@ -46,8 +46,9 @@ runtime::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
     const kafka::ClusterView::Topic* const topic = cluster.view().topic(x_options.topic);
     if (topic == nullptr || topic->error == kafka::ErrorCode::unknown_topic_or_partition) {
         if (x_leadership) {
-            co_return fail(Errc::not_found,
-                           "it has been deleted; restore it, or restart the registry to begin anew");
+            co_return fail(
+                Errc::not_found,
+                "it has been deleted; restore it, or restart the registry to begin anew");
         }
         if (cluster.view().brokers().empty()) {
             co_return fail(Errc::connection_lost, "the broker does not know its cluster yet");
@@ -56,8 +57,9 @@ runtime::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
     }
     CO_TRY(check_code(topic->error, "its metadata is refused"));
     if (topic->partitions.size() != 1) {
-        co_return fail(Errc::invalid_argument, fmt::format("it has {} partitions, and must have one",
-                                                           topic->partitions.size()));
+        co_return fail(
+            Errc::invalid_argument,
+            fmt::format("it has {} partitions, and must have one", topic->partitions.size()));
     }
     co_return Leadership{topic->id, topic->partitions.begin()->second.newest_epoch.value()};
 }
@@ -201,9 +203,10 @@ runtime::Job<> TopicReader::catch_up(Instant deadline) {
     x_wanted.notify();
     while (x_round_done < round || (x_leadership && !x_is_loaded)) {
         if (x_loop.now() >= deadline) {
-            co_return fail(Errc::timed_out,
-                           fmt::format("the end of the topic {} was not reached: {}", x_options.topic,
-                                       x_problem.empty() ? "the brokers do not answer" : x_problem));
+            co_return fail(
+                Errc::timed_out,
+                fmt::format("the end of the topic {} was not reached: {}", x_options.topic,
+                            x_problem.empty() ? "the brokers do not answer" : x_problem));
         }
         (void)co_await x_progress.wait(deadline - x_loop.now());
     }

@@ -54,9 +54,10 @@ runtime::Job<> TopicWriter::check_no_confluent() {
                              {.versions = {0, 5}, .error_of = error_of})));
     CO_TRY(check_code(error_of(response), action));
     if (!response.groups[0].members.empty()) {
-        co_return fail(Errc::unsupported, fmt::format("the group {} has members, so another registry may "
-                                               "write to {}; stop it first",
-                                               group, x_options.topic));
+        co_return fail(Errc::unsupported,
+                       fmt::format("the group {} has members, so another registry may "
+                                   "write to {}; stop it first",
+                                   group, x_options.topic));
     }
     co_return {};
 }
@@ -67,19 +68,19 @@ runtime::Job<> TopicWriter::create_topic() {
     const auto replicas =
         std::clamp<std::size_t>(x_cluster.view().brokers().size(), 1, kReplicasWanted);
     kafka::CreateTopicsRequest request{.timeout_ms = kBrokerTimeMs};
-    request.topics.push_back({.name = x_options.topic,
-                              .num_partitions = 1,
-                              .replication_factor = static_cast<std::int16_t>(replicas),
-                              .configs = {{"cleanup.policy", "compact"},
-                                          {"unclean.leader.election.enable", "false"},
-                                          {"min.insync.replicas",
-                                           replicas == kReplicasWanted ? "2" : "1"}}});
+    request.topics.push_back(
+        {.name = x_options.topic,
+         .num_partitions = 1,
+         .replication_factor = static_cast<std::int16_t>(replicas),
+         .configs = {{"cleanup.policy", "compact"},
+                     {"unclean.leader.election.enable", "false"},
+                     {"min.insync.replicas", replicas == kReplicasWanted ? "2" : "1"}}});
     const auto error_of = [](const kafka::CreateTopicsResponse& created) {
         const kafka::ErrorCode code = first_error(created.topics);
         return code == kafka::ErrorCode::topic_already_exists ? kafka::ErrorCode::none : code;
     };
-    const auto response = CO_TRY(
-        co_await ask(x_cluster, kafka::TheController{}, std::move(request), {.error_of = error_of}));
+    const auto response = CO_TRY(co_await ask(x_cluster, kafka::TheController{}, std::move(request),
+                                              {.error_of = error_of}));
     co_return check_code(error_of(response), "cannot create the topic " + x_options.topic);
 }
 
@@ -107,11 +108,11 @@ runtime::Job<> TopicWriter::check_compacted() {
 // The record that it writes shows the present leader epoch to the state before an id is chosen.
 runtime::Job<> TopicWriter::fence(Instant deadline) {
     CO_TRY(co_await check_compacted());
-    const auto granted =
-        CO_TRY(co_await ask(x_cluster, x_coordinator,
-                            kafka::InitProducerIdRequest{.transactional_id = x_coordinator.key,
-                                                         .transaction_timeout_ms = kTransactionTimeMs},
-                            {.versions = {0, 4}}));
+    const auto granted = CO_TRY(
+        co_await ask(x_cluster, x_coordinator,
+                     kafka::InitProducerIdRequest{.transactional_id = x_coordinator.key,
+                                                  .transaction_timeout_ms = kTransactionTimeMs},
+                     {.versions = {0, 4}}));
     CO_TRY(check_code(kafka::top_error(granted),
                       "cannot take the transactional id " + x_coordinator.key));
     const Producer producer{.id = granted.producer_id,
@@ -147,9 +148,10 @@ runtime::Job<TopicWriter::Basis> TopicWriter::prepare(Instant deadline) {
 Status TopicWriter::check_write(kafka::ErrorCode code) const {
     using enum kafka::ErrorCode;
     if (code == policy_violation) {
-        return fail(Errc::unsupported, fmt::format("the topic {} is a mirror; write to the registry of "
-                                            "its source, or promote the link",
-                                            x_options.topic));
+        return fail(Errc::unsupported,
+                    fmt::format("the topic {} is a mirror; write to the registry of "
+                                "its source, or promote the link",
+                                x_options.topic));
     }
     Status status = check_code(code, "cannot write to " + x_options.topic);
     if (code == producer_fenced || code == invalid_producer_epoch || code == invalid_txn_state ||
@@ -175,9 +177,10 @@ runtime::Job<std::int64_t> TopicWriter::produce(Producer producer,
                                        .base_sequence = producer.sequence,
                                        .transactional = true});
     for (const Record& record : records) {
-        builder.add({.timestamp = x_loop.wall_now().millis,
-                     .key = as_bytes(record.key),
-                     .value = record.value ? std::optional(as_bytes(*record.value)) : std::nullopt});
+        builder.add(
+            {.timestamp = x_loop.wall_now().millis,
+             .key = as_bytes(record.key),
+             .value = record.value ? std::optional(as_bytes(*record.value)) : std::nullopt});
     }
     const Bytes batch = builder.build();
     kafka::ProduceRequest request{
@@ -192,12 +195,13 @@ runtime::Job<std::int64_t> TopicWriter::produce(Producer producer,
 }
 
 runtime::Job<> TopicWriter::commit(Producer producer) {
-    const auto response = CO_TRY(co_await ask(x_cluster, x_coordinator,
-                                              kafka::EndTxnRequest{.transactional_id = x_coordinator.key,
-                                                                   .producer_id = producer.id,
-                                                                   .producer_epoch = producer.epoch,
-                                                                   .committed = true},
-                                              {.versions = {0, 4}}));
+    const auto response =
+        CO_TRY(co_await ask(x_cluster, x_coordinator,
+                            kafka::EndTxnRequest{.transactional_id = x_coordinator.key,
+                                                 .producer_id = producer.id,
+                                                 .producer_epoch = producer.epoch,
+                                                 .committed = true},
+                            {.versions = {0, 4}}));
     // An earlier try of the same request may have succeeded, so no error here is a conflict.
     co_return check_code(kafka::top_error(response), "cannot commit to " + x_options.topic);
 }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -52,8 +51,8 @@ struct Content {
 struct StoredContent : Content {
     Guid guid{};
     // Hashes of the text as our parsers print it, without and with normalization. They are 0 until
-    // a request has needed them, so that a start parses no schema.
-    mutable std::array<std::atomic<std::uint32_t>, 2> printed_hashes{};
+    // a request has needed them, so that a start parses no schema. Only decisions use them.
+    mutable std::array<std::uint32_t, 2> printed_hashes{};
 };
 using ContentPtr = std::shared_ptr<const StoredContent>;
 

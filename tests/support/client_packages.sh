@@ -8,7 +8,7 @@ folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/$client
 case $client in
   confluent-kafka) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --target "$folder" confluent-kafka==2.6.1) ;;
   serializers) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$folder" 'confluent-kafka[avro,json,protobuf]==2.16.0') ;;
-  serializers-js) install=(npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" @confluentinc/schemaregistry@1.5.0); modules=/node_modules ;;
+  serializers-js) install=(npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" @confluentinc/schemaregistry@1.10.1); modules=/node_modules ;;
   chdb) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-deps --no-compile --target "$folder" chdb-core==26.11.1) ;;
   kafkajs) install=(npm install --silent --no-audit --no-fund --prefix "$folder" kafkajs@2.2.4); modules=/node_modules ;;
   *) echo "client_packages.sh: no client named $client" >&2; exit 2 ;;

@@ -126,7 +126,8 @@ def two_writers(rig):
         given |= {future.result(): name for name, future in late.items()}
     rig.checks.equal("each schema has an id of its own", len(given), 11)
     for each in replicas:
-        rig.checks.equal("a replica serves what was acknowledged", {n: each.ask(f"GET /schemas/ids/{n}/schema")["name"] for n in given}, given)
+        rig.checks.equal("a replica serves what was acknowledged",
+                         {n: each.ask(f"GET /schemas/ids/{n}/schema")["name"] for n in given}, given)
 
 
 def restore(rig):
@@ -186,7 +187,7 @@ def mirror(rig):
     link.run("pause")
     lost = old.register("lost", '"long"')
     source.kill()
-    link.run("failover", "--force")
+    link.run("failover")
     number = new.register("new", '"float"')
     rig.checks.check("after a failover no id is given again", number > lost + SKIPPED_IDS // 2, number)
 
@@ -226,4 +227,5 @@ def many_schemas(rig):
 
 
 if __name__ == "__main__":
-    sys.exit(run_parts("registry_log", [take_over, two_writers, restore, restore_of_the_topic, mirror, many_schemas], sys.argv[1], sys.argv[2:]))
+    sys.exit(run_parts("registry_log", [take_over, two_writers, restore, restore_of_the_topic, mirror, many_schemas],
+                       sys.argv[1], sys.argv[2:]))

@@ -7,10 +7,9 @@
 #include "registry/state/subject.h"
 #include "tests/support/memory_registry.h"
 
+namespace millrace::registry::decision_test {
 namespace {
 
-using namespace millrace;
-using namespace millrace::registry;
 using testing::MemoryRegistry;
 
 std::string record_of(std::string_view name, std::string_view fields = "") {
@@ -194,9 +193,11 @@ TEST_CASE("Rights on a subject are those on its topic, also behind an alias") {
     REQUIRE(add(memory, "mine-value", record_of("A", kOptional)) == 3);
     REQUIRE(add(memory, "theirs-value", record_of("B")) == 40301);
     REQUIRE(add(memory, ":.x:mine", record_of("C"),
-                R"(,"references":[{"name":"B","subject":":.:theirs-value","version":1}])") == 40301);
-    for (const char* const line : {"GET /schemas/ids/2?subject=mine-value", "DELETE /config",
-                                   "GET /subjects/mine-key/versions/1", "DELETE /subjects/mine-value"}) {
+                R"(,"references":[{"name":"B","subject":":.:theirs-value","version":1}])") ==
+            40301);
+    for (const char* const line :
+         {"GET /schemas/ids/2?subject=mine-value", "DELETE /config",
+          "GET /subjects/mine-key/versions/1", "DELETE /subjects/mine-value"}) {
         INFO(line);
         REQUIRE(memory.ask(line).status == 403);
     }
@@ -209,8 +210,7 @@ TEST_CASE("Deletions and compaction never let an id return") {
     for (int step = 0; step < 300; ++step) {
         const std::string subject = fmt::format("s{}", random.below(3));
         if (random.below(2) == 0) {
-            const int id = add(memory, subject,
-                               fmt::format(R"({{"type":"int","step":{}}})", step));
+            const int id = add(memory, subject, fmt::format(R"({{"type":"int","step":{}}})", step));
             REQUIRE(id == ++highest);
             continue;
         }
@@ -222,3 +222,5 @@ TEST_CASE("Deletions and compaction never let an id return") {
         REQUIRE(memory.ask("GET /schemas?deleted=true").body == before);
     }
 }
+
+}  // namespace millrace::registry::decision_test

@@ -4,10 +4,8 @@
 
 #include "lib/kafka/record.h"
 
+namespace millrace::registry::log_replay_test {
 namespace {
-
-using namespace millrace;
-using namespace millrace::registry;
 
 // A log with one record in each batch.
 struct Log {
@@ -79,3 +77,5 @@ TEST_CASE("A replica whose log was cut remembers the ids that it has seen") {
     REQUIRE(replay.state().marks().unstored() == std::vector{mark_record(".", 7)});
     REQUIRE(replay.state().marks().next(".") == 8);
 }
+
+}  // namespace millrace::registry::log_replay_test
