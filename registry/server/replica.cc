@@ -62,7 +62,7 @@ runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) 
     if (request.call.is_change()) {
         co_return co_await change(request);
     }
-    co_return co_await read(request);
+    co_return CO_TRY(co_await evaluate_current(request)).reply;
 }
 
 runtime::Job<Findings> Replica::examine(Examination work) {
@@ -99,22 +99,27 @@ runtime::Job<Decision> Replica::evaluate(const Request& request, bool may_write)
     co_return fail(Errc::timed_out, "the request has waited too long");
 }
 
-runtime::Job<Reply> Replica::read(const Request& request) {
+runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
     // A verdict must not miss a version or a level that another replica has just acknowledged.
-    if (request.call.route != Route::test_compatibility) {
-        Decision decision = CO_TRY(co_await evaluate(request, false));
-        if (decision.reply.status == 200) {
-            co_return std::move(decision.reply);
+    if (request.call.route == Route::test_compatibility) {
+        CO_TRY(co_await x_reader.catch_up(request.deadline));
+        co_return co_await evaluate(request, false);
+    }
+    const std::pair seen(x_reader.leadership(), x_reader.position());
+    Decision decision = CO_TRY(co_await evaluate(request, false));
+    if (decision.reply.status != 200) {
+        CO_TRY(co_await x_reader.catch_up(request.deadline));
+        if (seen != std::pair(x_reader.leadership(), x_reader.position())) {
+            co_return co_await evaluate(request, false);
         }
     }
-    CO_TRY(co_await x_reader.catch_up(request.deadline));
-    co_return CO_TRY(co_await evaluate(request, false)).reply;
+    co_return decision;
 }
 
 runtime::Job<Reply> Replica::change(const Request& request) {
     // What the subject has needs no writer, and a caller without the right gets to none.
     if (request.call.route == Route::add_version || request.session) {
-        const Decision known = CO_TRY(co_await evaluate(request, false));
+        const Decision known = CO_TRY(co_await evaluate_current(request));
         if ((known.reply.status == 200 && known.records.empty()) || known.reply.status == 403) {
             co_return known.reply;
         }

@@ -36,7 +36,8 @@ class Replica {
 
     runtime::Job<Findings> examine(Examination work);
     runtime::Job<Decision> evaluate(const Request& request, bool may_write);
-    runtime::Job<Reply> read(const Request& request);
+    // Writes nothing, and refuses only after it has caught up.
+    runtime::Job<Decision> evaluate_current(const Request& request);
     runtime::Job<Reply> change(const Request& request);
     runtime::Job<Reply> write_in_turn(const Request& request);
     runtime::Job<Reply> write(const Request& request);

@@ -2,6 +2,7 @@
 import base64
 import json
 import pathlib
+import re
 import subprocess
 import urllib.error
 import urllib.request
@@ -79,6 +80,5 @@ PLAIN = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 def writer_among(replicas):
     """The replica that has last begun to write."""
     def last_offset(replica):
-        lines = [json.loads(line)["message"] for line in replica.log.read_text().splitlines() if "This replica writes" in line]
-        return int(lines[-1].split()[-1]) if lines else -1
+        return max(map(int, re.findall(r"This replica writes .* offset (\d+)", replica.log.read_text())), default=-1)
     return max(replicas, key=last_offset)

@@ -22,6 +22,8 @@ from harness.waiting import eventually
 KILLS = 3
 FORMATS = "avro", "json", "protobuf"
 VALUE = {"price": {"cents": 250}}
+# The client repeats each request to a dead replica before it tries the next one.
+SETTINGS = {"timeout": 40, "retries.wait.ms": 10}
 PACKAGES = {}
 
 
@@ -59,8 +61,8 @@ def serdes(kind, name, writing, reading):
 def round_trip(kind, name, urls):
     from confluent_kafka.schema_registry import SchemaRegistryClient
     from confluent_kafka.serialization import SerializationContext
-    with SchemaRegistryClient({"url": ",".join(urls), "timeout": 40}) as writing, \
-            SchemaRegistryClient({"url": ",".join(reversed(urls)), "timeout": 40}) as reading:
+    with SchemaRegistryClient({"url": ",".join(urls), **SETTINGS}) as writing, \
+            SchemaRegistryClient({"url": ",".join(reversed(urls)), **SETTINGS}) as reading:
         serializer, deserializer, value = serdes(kind, name, writing, reading)
         context = SerializationContext(name, "value")
         data = serializer(value, context)

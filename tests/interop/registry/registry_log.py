@@ -9,6 +9,7 @@ import json
 import pathlib
 import re
 import signal
+import subprocess
 import sys
 import time
 
@@ -100,7 +101,7 @@ def take_over(rig):
     registry.stop()
     registry.start()
     equal("after compaction everything reads the same", [registry.ask(f"GET {view}") for view in VIEWS], before)
-    equal("no foreign record was rewritten", {key: value for key, value in site.latest(PLACE).items() if "millrace" not in key and value},
+    equal("no foreign record was rewritten", {key: value for _, key, value in site.records(PLACE) if "millrace" not in key and value},
           {key: value for key, value in dict(EVERY_KIND).items() if value})
     equal("and no id returns", registry.register("newer", '"string"'), 92)
     site.configure("_schemas", {"cleanup.policy": "delete"})
@@ -210,8 +211,8 @@ def many_schemas(rig):
     registry.kill()
     fields = [{"name": f"field_{n}", "type": ["null", "string"], "default": None} for n in range(8)]
     texts = [avro_record(f"Record{n}", *fields) for n in range(count)]
-    for first in range(0, count, 1000):
-        site.send(PLACE, [schema(f"topic-{n // 2}-value", n % 2 + 1, n + 1, texts[n]) for n in range(first, first + 1000)])
+    lines = "\n".join("\t".join(schema(f"topic-{n // 2}-value", n % 2 + 1, n + 1, text)) for n, text in enumerate(texts))
+    subprocess.run(["kcat", "-P", "-b", site.addresses, "-t", "_schemas", "-K", "\t"], input=lines, text=True, check=True, timeout=120)
     began = time.monotonic()
     registry.start()
     rig.checks.equal("the last schema is served", registry.ask(f"GET /schemas/ids/{count}")["schema"], texts[-1])
