@@ -240,6 +240,9 @@ class DevServers {
             x_runner.run_until([this] { return over(); });
         }
         const Status outcome = started ? why_over() : started;
+        if (outcome) {
+            x_registry.stop(x_runner);
+        }
         stop(x_broker);
         stop(x_coordinator);
         if (!outcome && x_runner.interrupted() == 0) {

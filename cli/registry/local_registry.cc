@@ -35,6 +35,13 @@ Result<runtime::Endpoint> listen_for_callers(registry::Server& server, const run
     return local;
 }
 
+void stop_registry(EventRunner& runner, registry::Server& server) {
+    constexpr Duration kLeavingTime = 5s;
+    const auto has_stopped = std::make_shared<bool>(false);
+    server.stop([has_stopped] { *has_stopped = true; });
+    runner.run_until([&has_stopped] { return *has_stopped; }, kLeavingTime);
+}
+
 Result<std::uint16_t> LocalRegistry::port_of(const Options& options) {
     return static_cast<std::uint16_t>(
         TRY(options.number(kRegistryPortOption.name, 0, UINT16_MAX)).value_or(kRegistryPort));
@@ -47,6 +54,12 @@ std::string LocalRegistry::start(EventRunner& runner, std::uint16_t port,
                                  const std::string& bootstrap) {
     const auto local = listen(runner, port, bootstrap);
     return local ? "http://" + local->to_string() : "not started: " + local.error().message;
+}
+
+void LocalRegistry::stop(EventRunner& runner) {
+    if (x_server) {
+        stop_registry(runner, *x_server);
+    }
 }
 
 Result<runtime::Endpoint> LocalRegistry::listen(EventRunner& runner, std::uint16_t port,

@@ -26,6 +26,8 @@ std::unique_ptr<registry::Server> make_registry(EventRunner& runner, runtime::Ne
 // Errors: those of Server::listen, with the program that has the port and the option to change.
 Result<runtime::Endpoint> listen_for_callers(registry::Server& server, const runtime::Endpoint& at,
                                              std::string_view port_option);
+// Waits a few seconds at most.
+void stop_registry(EventRunner& runner, registry::Server& server);
 
 class LocalRegistry {
  public:
@@ -37,6 +39,8 @@ class LocalRegistry {
 
     // Serves while the runner turns. Returns its URL, or why there is none.
     std::string start(EventRunner& runner, std::uint16_t port, const std::string& bootstrap);
+    // To be called while the cluster runs, so that the next start need not wait for an election.
+    void stop(EventRunner& runner);
 
  private:
     Result<runtime::Endpoint> listen(EventRunner& runner, std::uint16_t port,

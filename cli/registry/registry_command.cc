@@ -21,7 +21,6 @@ namespace millrace::cli {
 namespace {
 
 constexpr Duration kRenewalPause = 30s;
-constexpr Duration kLeavingTime = 5s;
 
 constexpr std::array kRegistryOptions{
     Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
@@ -170,9 +169,7 @@ Status serve_registry(const Options& options, RegistryPlan plan) {
             context->replace(*renewed);
         }
     }
-    bool has_stopped = false;
-    server->stop([&has_stopped] { has_stopped = true; });
-    runner.run_until([&has_stopped] { return has_stopped; }, kLeavingTime);
+    stop_registry(runner, *server);
     return {};
 }
 

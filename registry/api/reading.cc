@@ -62,7 +62,7 @@ const Version* latest_of(const Versions& versions, bool with_deleted) {
 }
 
 std::string listed_prefix(const Call& call) {
-    const std::string prefix = call.parameter("subjectPrefix");
+    std::string prefix = call.parameter("subjectPrefix");
     if (prefix.starts_with(":*:")) {
         return prefix;
     }

@@ -19,8 +19,9 @@ template <class Request>
 runtime::Answer<kafka::ResponseOf<Request>> ask(kafka::ClusterClient& cluster, kafka::Target target,
                                                 Request request,
                                                 kafka::ClusterClient::Plan<Request> plan = {}) {
-    return runtime::Answer<kafka::ResponseOf<Request>>(
-        [&](auto then) { cluster.call(std::move(target), std::move(request), then, plan); });
+    return runtime::Answer<kafka::ResponseOf<Request>>([&](auto then) {
+        cluster.call(std::move(target), std::move(request), std::move(then), plan);
+    });
 }
 
 }  // namespace millrace::registry

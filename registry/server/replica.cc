@@ -66,7 +66,7 @@ runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) 
 }
 
 runtime::Job<Findings> Replica::examine(Examination work) {
-    co_return co_await runtime::Answer<Findings>([&](auto then) {
+    co_return co_await runtime::Answer<Findings>([&](const auto& then) {
         const bool is_taken = x_workers.submit([this, then, work = std::move(work)] {
             x_loop.post(
                 [then, findings = work.run(x_formats)]() mutable { then(std::move(findings)); });

@@ -3,7 +3,7 @@
 namespace millrace::registry {
 
 runtime::Answer<> next_turn(runtime::Loop& loop) {
-    return runtime::Answer<>([&loop](auto then) { loop.post([then] { then({}); }); });
+    return runtime::Answer<>([&loop](const auto& then) { loop.post([then] { then({}); }); });
 }
 
 runtime::Job<> Signal::wait(Duration at_most) {

@@ -86,6 +86,13 @@ class State {
     void check_invariants() const;
 
  private:
+    // An array of char is compared byte by byte, and a view with memcmp.
+    struct GuidOrder {
+        bool operator()(const Guid& a, const Guid& b) const {
+            return std::string_view(a.data(), a.size()) < std::string_view(b.data(), b.size());
+        }
+    };
+
     void note_spelling(const Key& key, std::string_view text, bool is_tombstone);
     Status apply_schema(const Key& key, std::optional<std::string_view> text);
     Status apply_other(const Key& key, std::optional<std::string_view> text);
@@ -96,7 +103,7 @@ class State {
     ByName<Versions> x_subjects;
     ByName<Ids> x_contexts;
     // By the digest of the content, and also by the GUID that a record states, if that differs.
-    std::multimap<Guid, const Identified*> x_guids;
+    std::multimap<Guid, const Identified*, GuidOrder> x_guids;
     std::map<std::pair<std::string, std::int32_t>, std::set<VersionName>> x_referrers;
     ByName<OrderedJson> x_configs;
     ByName<OrderedJson> x_modes;

@@ -14,7 +14,8 @@ import sys
 import time
 
 from harness.backup_site import backed_up, restore_target
-from harness.link_sites import COMPACTED, Link
+from harness.kraft import kafka_4_jars
+from harness.link_sites import COMPACTED, Link, kraft_site
 from harness.registry_process import Registry, avro_record, writer_among
 from harness.tiered_site import Directory, run_parts
 from harness.waiting import eventually
@@ -61,12 +62,12 @@ VIEWS = ["/schemas?deleted=true", "/subjects", "/contexts", "/config", "/config/
          "/schemas/ids/5", "/schemas/guids/00010203-0405-0607-0809-0a0b0c0d0e0f"]
 
 
-def replica(rig, site, *options):
-    return Registry(rig.stack, rig.binaries, rig.folder, site if isinstance(site, str) else site.addresses, *options)
+def replica(rig, site):
+    return Registry(rig.stack, rig.binaries, rig.folder, site.addresses)
 
 
-def take_over(rig):
-    site, _ = rig.on_directory()
+def take_over(rig, site=None):
+    site = site or rig.on_directory()[0]
     equal = rig.checks.equal
     site.create("_schemas", settings={**COMPACTED, "delete.retention.ms": "1"})
     site.configure("_schemas", {"min.compaction.lag.ms": "3600000"})
@@ -108,6 +109,13 @@ def take_over(rig):
     registry.stop()
     registry.start()
     equal("a topic that is not compacted is not written", registry.refusal("PUT /config", {"compatibility": "NONE"})[0], 42205)
+
+
+def on_apache_kafka(rig):
+    if jars := kafka_4_jars():
+        take_over(rig, kraft_site(rig.stack, jars, rig.folder / "kafka").start())
+    else:
+        print("skipped: Apache Kafka cannot be had here")
 
 
 def two_writers(rig):
@@ -228,5 +236,5 @@ def many_schemas(rig):
 
 
 if __name__ == "__main__":
-    sys.exit(run_parts("registry_log", [take_over, two_writers, restore, restore_of_the_topic, mirror, many_schemas],
-                       sys.argv[1], sys.argv[2:]))
+    PARTS = [take_over, on_apache_kafka, two_writers, restore, restore_of_the_topic, mirror, many_schemas]
+    sys.exit(run_parts("registry_log", PARTS, sys.argv[1], sys.argv[2:]))
