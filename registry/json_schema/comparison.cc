@@ -19,6 +19,10 @@ constexpr int kContradictionLevels = 2;
 // A reader accepts a value if each of its parts does.
 enum class Part : std::uint8_t { whole, keywords, any_of, one_of, negation, condition };
 
+bool is_choice(Part part) {
+    return part == Part::any_of || part == Part::one_of;
+}
+
 struct Goal {
     const Node& reader;
     Part part;
@@ -226,7 +230,10 @@ class Comparison final : public Judge {
         if (open.empty() || goal.writer.decided.size() >= kDecidedMax) {
             return prove_part(goal);
         }
-        if (prove_part({goal.reader, goal.part, goal.writer, Mode::exact})) {
+        // One choice is taken apart at once, since trying each branch against all of it is slow.
+        const bool is_one_on_one = is_choice(goal.part) && open.size() == 1;
+        if (is_one_on_one ? has_same_choice(goal)
+                          : prove_part({goal.reader, goal.part, goal.writer, Mode::exact})) {
             return true;
         }
         bool is_met = true;
@@ -244,7 +251,7 @@ class Comparison final : public Judge {
 
     // For a choice of the reader, this is the writer's choice with the most equal branches.
     Choice most_relevant(const Goal& goal, const std::vector<Choice>& open) {
-        if (goal.part != Part::any_of && goal.part != Part::one_of) {
+        if (!is_choice(goal.part)) {
             return open.front();
         }
         return *std::ranges::max_element(open, {}, [&](const Choice& choice) {

@@ -20,22 +20,21 @@ std::size_t path_start(std::string_view uri) {
                                                 : scheme;
 }
 
-std::string without_dots(std::string_view uri) {
-    const std::size_t start = path_start(uri);
-    std::vector<std::string_view> kept;
-    for (const std::string_view segment : split_text(uri.substr(start), '/')) {
-        if (segment == ".." && !kept.empty() && kept.back() != "..") {
-            // An absolute path keeps its root, which is an empty first segment.
-            kept.resize(kept.size() == 1 && kept[0].empty() ? 1 : kept.size() - 1);
-        } else if (segment != ".") {
-            kept.push_back(segment);
+// Appends a path to a directory that has no dot segments itself, and so is not read again.
+std::string joined(std::string directory, std::string_view path) {
+    const std::size_t root = path_start(directory);
+    for (const std::string_view segment : split_text(path, '/')) {
+        if (segment == "." ||
+            (segment == ".." && std::string_view(directory).substr(root) == "/")) {
+            continue;
+        }
+        if (segment == ".." && directory.size() > root + 1 && !directory.ends_with("../")) {
+            directory.resize(std::max(root, directory.rfind('/', directory.size() - 2) + 1));
+        } else {
+            directory.append(segment).append(segment.end() == path.end() ? "" : "/");
         }
     }
-    std::string result(uri.substr(0, start));
-    for (std::size_t at = 0; at < kept.size(); ++at) {
-        result.append(at == 0 ? "" : "/").append(kept[at]);
-    }
-    return result;
+    return directory;
 }
 
 }  // namespace
@@ -60,20 +59,20 @@ std::string resolve_address(std::string_view base, std::string_view address) {
     if (address.empty()) {
         return std::string(base);
     }
-    const std::size_t path = path_start(base);
-    std::string prefix;
-    if (scheme_length(address) > 0) {
-        prefix = "";
-    } else if (address.starts_with("//")) {
-        prefix = base.substr(0, scheme_length(base));
-    } else if (address.starts_with('/')) {
-        prefix = base.substr(0, path);
-    } else if (path == base.size() && path > scheme_length(base)) {
-        prefix = std::string(base) + '/';
-    } else {
-        prefix = base.substr(0, base.substr(0, base.find('?')).rfind('/') + 1);
+    if (const std::size_t own = path_start(address); own > 0) {
+        const std::string_view scheme =
+            base.substr(0, address.starts_with("//") ? scheme_length(base) : 0);
+        return joined(std::string(scheme).append(address.substr(0, own)), address.substr(own));
     }
-    return without_dots(prefix.append(address));
+    const std::size_t path = path_start(base);
+    if (address.starts_with('/')) {
+        return joined(std::string(base.substr(0, path)), address);
+    }
+    if (path == base.size() && path > scheme_length(base)) {
+        return joined(std::string(base) + '/', address);
+    }
+    return joined(std::string(base.substr(0, base.substr(0, base.find('?')).rfind('/') + 1)),
+                  address);
 }
 
 std::vector<std::string> keys_of_pointer(std::string_view pointer) {

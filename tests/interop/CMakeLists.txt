@@ -367,3 +367,9 @@ foreach(test operator_behaviour broker_files cli_local broker_epochs operator_ac
              cli_tools operator_upkeep broker_replicas broker_sweep)
   set_tests_properties(interop/${test} PROPERTIES COST 100)
 endforeach()
+
+add_executable(json_schema_check ${CMAKE_SOURCE_DIR}/tests/support/json_schema_check.cc)
+target_link_libraries(json_schema_check PRIVATE millrace_flags fmt::fmt registry_json_schema millrace_unoptimised)
+set_target_properties(json_schema_check PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+millrace_interop_test(json_schema_oracle 900 LONG $<TARGET_FILE:json_schema_check> 40000)
+millrace_interop_test(json_schema_limits 300 LONG $<TARGET_FILE:json_schema_check>)

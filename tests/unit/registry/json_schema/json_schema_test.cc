@@ -119,6 +119,8 @@ TEST_CASE("The address of a $ref is resolved against its base") {
     REQUIRE(resolve_address("http://a/b", "//c/d") == "http://c/d");
     REQUIRE(resolve_address("http://a", "./g") == "http://a/g");
     REQUIRE(resolve_address("http://a/b", "urn:x:y") == "urn:x:y");
+    REQUIRE(resolve_address("", "http://a/b/../../c") == "http://a/c");
+    REQUIRE(resolve_address("a/b", "../../c") == "../c");
     REQUIRE(resolve_address("", "./a.json") == "a.json");
 }
 
@@ -295,8 +297,9 @@ TEST_CASE("A JSON Schema and a comparison have limits") {
         verdict(compared(chain(100, twice, "{'type':'null'}"), chain(100, twice, "{}"))).empty());
     REQUIRE(verdict(compared(chain(1'000, twice, "{'type':'null'}"), chain(1'000, twice, "{}")))
                 .contains("400 levels of nesting"));
-    REQUIRE(verdict(compared("{'const':1}", chain(30, "{'oneOf':[@,@]}", "{'minimum':0}")))
-                .contains("20000000 steps"));
+    REQUIRE(
+        verdict(compared("{'const':'" + std::string(200'000, 'a') + "'}", "{'pattern':'a{900}b'}"))
+            .contains("20000000 steps"));
     std::string names = "'0'";
     for (int name = 1; name < 30; ++name) {
         names += fmt::format(",'{}'", name);
