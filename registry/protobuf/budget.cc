@@ -108,7 +108,7 @@ Status Budget::charge_text(std::string_view text) {
         }
         open.see(token.text);
         const std::size_t copies = ranges.see(token.text, open.braces);
-        tokens_ += 1 + copies;
+        tokens_ += (1 + copies) * (1 + open.braces / kLevelsPerToken);
         bytes_ += copies * token.text.size();
         TRY(at_most(tokens_, kTokensMax, "tokens"));
         TRY(at_most(bytes_, kTotalBytesMax, "bytes"));

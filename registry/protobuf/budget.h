@@ -13,9 +13,9 @@ class Message;
 
 namespace millrace::registry::protobuf {
 
-// For each file.
-inline constexpr std::size_t kTextBytesMax = std::size_t{4} << 20;
-inline constexpr std::size_t kDescriptorBytesMax = std::size_t{1} << 20;
+// For each file. The API of Google Compute Engine has 4 MB as text and 1 MB as a descriptor.
+inline constexpr std::size_t kTextBytesMax = std::size_t{8} << 20;
+inline constexpr std::size_t kDescriptorBytesMax = std::size_t{2} << 20;
 inline constexpr std::size_t kNestingMax = 64;
 inline constexpr std::size_t kNameBytesMax = 512;  // with the package and the enclosing messages
 
@@ -23,6 +23,8 @@ inline constexpr std::size_t kNameBytesMax = 512;  // with the package and the e
 inline constexpr std::size_t kFilesMax = 1000;
 inline constexpr std::size_t kImportDepthMax = 100;
 inline constexpr std::size_t kTotalBytesMax = std::size_t{16} << 20;
+// The parser keeps the path to each token, so a token counts once more for every few levels.
+inline constexpr std::size_t kLevelsPerToken = 4;
 inline constexpr std::size_t kTokensMax = 500'000;
 inline constexpr std::size_t kDeclarationsMax = 100'000;
 // libprotobuf follows the fields of an option's type by recursion, through all messages at worst.

@@ -163,7 +163,9 @@ def is_same(read, written, reader, writer):
         if new is None:
             continue
         wanted, found = values_of(writer.messages[name][descriptor.number], value), values_of(new, getattr(read, new.name))
-        if len(wanted) != len(found) or not all(a[0] == b[0] and is_same(a[1], b[1], reader, writer) for a, b in zip(found, wanted, strict=True)):
+        if [key for key, _ in found] != [key for key, _ in wanted]:
+            return False
+        if not all(is_same(one, other, reader, writer) for (_, one), (_, other) in zip(found, wanted, strict=True)):
             return False
     return True
 
