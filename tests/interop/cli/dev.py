@@ -166,6 +166,12 @@ class Dev(unittest.TestCase):
         self.assertIn("servers work in", second.stderr)
         self.end(process)
 
+    def test_it_runs_without_a_registry_if_that_port_is_in_use(self):
+        with socket.create_server(("127.0.0.1", 8081)):
+            process, shown = self.start()
+        self.assertRegex(shown, r"Registry +not started: port 8081 is in use by python3.*--registry-port")
+        self.end(process)
+
     def test_a_server_that_dies_ends_it_with_the_reason(self):
         process, _ = self.start()
         pids = [int(entry.name) for entry in pathlib.Path("/proc").iterdir() if entry.name.isdigit() and self.is_broker(entry)]
