@@ -1,0 +1,14 @@
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
+
+# Lowest layer first.
+add_subdirectory(schema)
+
+# The formats.
+add_subdirectory(avro)
+add_subdirectory(protobuf)
+add_subdirectory(json_schema)
+
+# The server.
+add_subdirectory(state)
+add_subdirectory(api)
+add_subdirectory(server)
