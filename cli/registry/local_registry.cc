@@ -18,6 +18,7 @@ std::unique_ptr<registry::Server> make_registry(EventRunner& runner, runtime::Ne
     }
     return registry::make_server(runner.loop(), callers, runner.network(), std::move(options),
                                  {.avro = registry::parse_avro,
+                                  .stored_avro = registry::parse_stored_avro,
                                   .json = registry::parse_json_schema,
                                   .protobuf = registry::parse_protobuf,
                                   .serialize_protobuf = registry::serialized_protobuf});

@@ -123,6 +123,34 @@ Verdict take_segment(Call& call, std::string_view word, const std::string& segme
     return {};
 }
 
+// Clients fail on every answer with a kind or a mode that they do not know.
+Verdict check_rules(const OrderedJson* rule_set) {
+    const auto is_among = [](const OrderedJson& rule, std::string_view key,
+                             std::initializer_list<std::string_view> known) {
+        const std::string* const text = text_in(rule, key);
+        return json_in(rule, key).empty() ||
+               (text != nullptr && std::ranges::count(known, *text) > 0);
+    };
+    const auto is_valid = [&is_among](const OrderedJson& rule) {
+        return rule.is_object() && is_among(rule, "kind", {"TRANSFORM", "CONDITION"}) &&
+               is_among(rule, "mode",
+                        {"UPGRADE", "DOWNGRADE", "UPDOWN", "WRITE", "READ", "WRITEREAD"});
+    };
+    for (const std::string_view key : {"domainRules", "migrationRules", "encodingRules"}) {
+        const OrderedJson* const rules =
+            rule_set != nullptr && rule_set->is_object() ? rule_set->find(key) : nullptr;
+        if (rules != nullptr && rules->kind != OrderedJson::Kind::null &&
+            !(rules->is_array() && std::ranges::all_of(rules->children, is_valid))) {
+            return refuse(
+                Code::bad_schema,
+                "Invalid schema: " + std::string(key) +
+                    " must be an array of rules, with the kind TRANSFORM or CONDITION, and "
+                    "the mode UPGRADE, DOWNGRADE, UPDOWN, WRITE, READ or WRITEREAD");
+        }
+    }
+    return {};
+}
+
 Verdict take_body(Call& call, std::string_view body) {
     const bool has_schema = call.route == Route::look_up || call.route == Route::add_version ||
                             call.route == Route::test_compatibility;
@@ -141,6 +169,7 @@ Verdict take_body(Call& call, std::string_view body) {
     if (!content) {
         return refuse(Code::bad_schema, "Invalid schema: " + content.error().message);
     }
+    OR_REFUSE(check_rules(object->find("ruleSet")));
     call.content = std::move(*content);
     if (call.route == Route::add_version) {
         if (name_in_context(call.subject).empty()) {

@@ -14,9 +14,16 @@ struct DependencyWalk {
     std::set<std::pair<std::string_view, const StoredContent*>> seen;
     Dependencies found;
     std::size_t bytes = 0;
+    std::size_t steps = 0;
 
     Verdict visit(std::string_view context, const Content& content, std::size_t depth) {
         for (const Reference& reference : content.references) {
+            if (++steps > kReferencesMax) {
+                return refuse(Code::bad_schema,
+                              fmt::format("Invalid schema: it has more than {} references, with "
+                                          "those of the schemas that it refers to",
+                                          kReferencesMax));
+            }
             const std::string subject = qualified(context, reference.subject);
             const Version* const version = state.version(subject, reference.version);
             if (version == nullptr) {

@@ -9,6 +9,7 @@
 namespace millrace::registry {
 
 inline constexpr std::size_t kReferenceDepthMax = 100;
+inline constexpr std::size_t kReferencesMax = 20'000;
 inline constexpr std::size_t kDependenciesMax = 1000;
 inline constexpr std::size_t kDependencyBytesMax = 16 << 20;
 

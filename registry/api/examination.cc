@@ -28,6 +28,12 @@ Result<ParsedSchema> parse_content(const Formats& formats, const Content& conten
         fmt::format("the schemaType '{}' is none of AVRO, JSON and PROTOBUF", content.type));
 }
 
+Result<ParsedSchema> parse_stored(Formats formats, const Content& content,
+                                  const Dependencies& dependencies) {
+    formats.avro = formats.stored_avro;
+    return parse_content(formats, content, dependencies);
+}
+
 std::string printed(const Schema& schema, bool normalizes) {
     return normalizes ? schema.normalized() : schema.canonical();
 }
@@ -47,7 +53,7 @@ ContentPtr find_twin(const Examination& work, const Formats& formats, Findings& 
         if (hash != 0 && hash != wanted) {
             continue;
         }
-        const auto schema = parse_content(formats, *content, work.dependencies);
+        const auto schema = parse_stored(formats, *content, work.dependencies);
         const std::string ours = schema ? printed(**schema, work.normalizes) : "";
         findings.hashed.push_back({content, printed_hash(ours)});
         if (ours == text) {
@@ -64,7 +70,7 @@ Status compare_with(const Examination& work, const Formats& formats, const Schem
                                     earlier.number, earlier.content->type, work.content.type));
         return {};
     }
-    const ParsedSchema old = TRY(parse_content(formats, *earlier.content, earlier.dependencies));
+    const ParsedSchema old = TRY(parse_stored(formats, *earlier.content, earlier.dependencies));
     if (work.checks_backward) {
         const auto found = TRY(schema.check_reads(*old, work.options));
         for (const Incompatibility& one : found) {
@@ -83,9 +89,19 @@ Status compare_with(const Examination& work, const Formats& formats, const Schem
 }
 
 Result<Findings> examine(const Examination& work, const Formats& formats) {
-    const ParsedSchema schema = TRY(
-        with_context("Invalid schema", parse_content(formats, work.content, work.dependencies)));
+    auto parsed = parse_content(formats, work.content, work.dependencies);
     Findings findings{.content = work.content, .is_normalized = work.normalizes};
+    // A producer has to find a schema that was taken over, even if it could not be registered here.
+    if (!parsed && work.content.type == kAvroType && !work.candidates.empty()) {
+        if (const auto lenient = parse_stored(formats, work.content, work.dependencies)) {
+            findings.content.text = printed(**lenient, work.normalizes);
+            findings.twin = find_twin(work, formats, findings);
+        }
+        if (findings.twin) {
+            return findings;
+        }
+    }
+    const ParsedSchema schema = TRY(with_context("Invalid schema", std::move(parsed)));
     findings.content.text = work.serializes ? TRY(formats.serialize_protobuf(*schema))
                                             : printed(*schema, work.normalizes);
     findings.twin = find_twin(work, formats, findings);

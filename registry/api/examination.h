@@ -14,6 +14,7 @@ namespace millrace::registry {
 
 struct Formats {
     Parser* avro = nullptr;
+    Parser* stored_avro = nullptr;  // it accepts what other registries have accepted
     Parser* json = nullptr;
     Parser* protobuf = nullptr;
     Result<std::string> (*serialize_protobuf)(const Schema&) = nullptr;

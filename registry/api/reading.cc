@@ -107,9 +107,12 @@ Outcome with_text(const Question& question, std::string_view context, const Cont
         return answer(render(content.text));
     }
     if (question.findings == nullptr || question.findings->source != content.text) {
+        auto dependencies = dependencies_of(question.state, context, content);
+        if (!dependencies) {
+            return answer(render(content.text));
+        }
         return Decision{.examination = Examination{.content = content,
-                                                   .dependencies = OR_REFUSE(dependencies_of(
-                                                       question.state, context, content)),
+                                                   .dependencies = *std::move(dependencies),
                                                    .serializes = true}};
     }
     // A text that our parser refuses is served as it is stored.

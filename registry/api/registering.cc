@@ -14,6 +14,17 @@ namespace {
 // Bounds the text that one request has parsed for comparisons, including that of references.
 constexpr std::size_t kComparedBytesMax = 64 << 20;
 
+// A reference counts as some bytes each time that it is followed.
+std::size_t cost_of(const Content& content, const Dependencies& dependencies) {
+    constexpr std::size_t kBytesPerReference = 256;
+    std::size_t bytes = content.text.size() + (content.references.size() * kBytesPerReference);
+    for (const Dependency& dependency : dependencies) {
+        bytes += dependency.content->text.size() +
+                 (dependency.content->references.size() * kBytesPerReference);
+    }
+    return bytes;
+}
+
 // The schema of a request, and the subject that it is meant for.
 struct Offer {
     const Question& question;
@@ -84,10 +95,14 @@ OrRefusal<Examination> examination_of(const Offer& offer) {
                      .dependencies = OR_REFUSE(dependencies_of(
                          offer.question.state, context_of(offer.subject), offer.content)),
                      .normalizes = offer.normalizes};
+    // Those beyond the limit get their turn in a later request, when these have their hashes.
+    const std::size_t each = cost_of(Content(), work.dependencies);
+    std::size_t bytes = 0;
     for (const Version* const version : offer.versions) {
-        if (is_candidate(offer, *version->content)) {
-            work.candidates.push_back(
-                {version->content, version->content->printed_hashes[offer.normalizes ? 1 : 0]});
+        const std::uint32_t hash = version->content->printed_hashes[offer.normalizes ? 1 : 0];
+        if (is_candidate(offer, *version->content) && (hash != 0 || bytes <= kComparedBytesMax)) {
+            work.candidates.push_back({version->content, hash});
+            bytes += hash != 0 ? 0 : version->content->text.size() + each;
         }
     }
     return work;
@@ -131,15 +146,11 @@ Verdict add_comparisons(const Offer& offer, const Version* only, Examination& wo
     const auto versions = only != nullptr
                               ? std::vector{only}
                               : versions_to_compare(offer, level.ends_with("_TRANSITIVE"));
-    constexpr std::size_t kBytesPerSchema = 256;
     std::size_t bytes = 0;
     for (const Version* const version : versions) {
         Dependencies dependencies =
             OR_REFUSE(dependencies_of(state, context_of(offer.subject), *version->content));
-        bytes += version->content->text.size() + work.content.text.size();
-        for (const Dependency& dependency : dependencies) {
-            bytes += dependency.content->text.size() + kBytesPerSchema;
-        }
+        bytes += work.content.text.size() + cost_of(*version->content, dependencies);
         if (bytes > kComparedBytesMax) {
             return refuse(Code::bad_schema,
                           fmt::format("The level {} would compare more than {} bytes of schemas; "
@@ -185,7 +196,9 @@ OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
 OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
     const State& state = offer.question.state;
     const Versions* const all = state.versions(offer.subject);
-    const std::int64_t next = all == nullptr ? 1 : std::int64_t{all->back().number} + 1;
+    const std::int64_t next = std::int64_t{std::max(all == nullptr ? 0 : all->back().number,
+                                                    state.last_ignored(offer.subject))} +
+                              1;
     const std::int32_t given = offer.question.call.version;
     if (given > 0 && state.version(offer.subject, given) != nullptr) {
         return refuse(
@@ -203,6 +216,13 @@ OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
                                   offer.subject, next));
     }
     return static_cast<std::int32_t>(next);
+}
+
+// Python caches the answer, and expects Protobuf there in the form that it has sent.
+Decision registered(const Offer& offer, const Version& version) {
+    const bool echoes = offer.content.type == kProtobufType;
+    return answer(
+        version_json(offer.subject, version, echoes ? offer.content.text : version.content->text));
 }
 
 Outcome new_version(const Offer& offer, const Findings& findings, bool is_import) {
@@ -223,8 +243,11 @@ Outcome new_version(const Offer& offer, const Findings& findings, bool is_import
     static_cast<Content&>(*stored) = value.content;
     const Identified* const known = offer.question.state.by_id(context_of(offer.subject), value.id);
     stored->guid = known != nullptr ? known->content->guid : stored->digest();
-    Decision decision = answer(version_json(
-        offer.subject, {.number = number, .id = value.id, .content = stored}, stored->text));
+    // The record that has stated this GUID may be read later, or be compacted away.
+    if (stored->guid != stored->digest()) {
+        value.others = ObjectText().text("guid", guid_text(stored->guid)).close();
+    }
+    Decision decision = registered(offer, {.number = number, .id = value.id, .content = stored});
     decision.records.push_back(schema_record(offer.subject, number, value));
     return decision;
 }
@@ -298,7 +321,7 @@ Outcome register_schema(const Question& question, const std::string& subject) {
         });
     }
     if (const Version* const same = same_version(offer)) {
-        return answer(version_json(subject, *same, same->content->text));
+        return registered(offer, *same);
     }
     if (question.findings == nullptr) {
         Examination work = OR_REFUSE(examination_of(offer));

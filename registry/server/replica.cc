@@ -9,7 +9,11 @@ namespace millrace::registry {
 namespace {
 
 constexpr Duration kForwardRetry = 250ms;
+constexpr Duration kCatchUpTime = 2s;
 constexpr int kWriteTries = 3;
+// Even with the longest names, these fit into a batch with a change, and those into one without.
+constexpr std::size_t kMarksWithChangeMax = 10;
+constexpr std::size_t kMarksAloneMax = 200;
 
 bool is_from_a_non_writer(const Reply& reply) {
     const auto body = reply.status == 500 ? read_object(reply.body) : OrderedJson();
@@ -117,6 +121,10 @@ runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
 }
 
 runtime::Job<Reply> Replica::change(const Request& request) {
+    // The version may just have been deleted. Without brokers, producers still get the known id.
+    if (request.call.route == Route::add_version) {
+        (void)co_await x_reader.catch_up(x_loop.now() + kCatchUpTime);
+    }
     // What the subject has needs no writer, and a caller without the right gets to none.
     if (request.call.route == Route::add_version || request.session) {
         const Decision known = CO_TRY(co_await evaluate_current(request));
@@ -178,7 +186,13 @@ runtime::Job<Reply> Replica::write_in_turn(const Request& request) {
 }
 
 runtime::Job<Reply> Replica::write(const Request& request) {
-    const TopicWriter::Basis basis = CO_TRY(co_await x_writer.prepare(request.deadline));
+    TopicWriter::Basis basis = CO_TRY(co_await x_writer.prepare(request.deadline));
+    for (auto marks = x_reader.state().marks().unstored(); marks.size() > kMarksWithChangeMax;
+         marks = x_reader.state().marks().unstored()) {
+        marks.resize(std::min(marks.size(), kMarksAloneMax));
+        CO_TRY(co_await x_writer.append(marks, basis, request.deadline));
+        basis = CO_TRY(co_await x_writer.prepare(request.deadline));
+    }
     const Decision decision = CO_TRY(co_await evaluate(request, true));
     if (!decision.records.empty()) {
         CO_TRY(co_await x_writer.append(decision.records, basis, request.deadline));

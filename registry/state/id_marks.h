@@ -29,7 +29,7 @@ class IdMarks {
 
     // Nothing if the context has used all ids.
     std::optional<std::int32_t> next(std::string_view context) const;
-    // The marks that the log lacks. They belong into every write, before its other records.
+    // The marks that the log lacks. They have to be written before any other record.
     std::vector<Record> unstored() const;
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "lib/base/base64.h"
 #include "lib/base/check.h"
@@ -85,6 +86,20 @@ Result<SchemaValue> SchemaValue::read(std::string_view text) {
                        .content = TRY(Content::read(object)),
                        .guid = stated_guid(object),
                        .others = others.empty() ? "" : others.close()};
+}
+
+// The quotes inside a string are escaped, so the text of a schema cannot match.
+std::int32_t SchemaValue::scan_for_id(std::string_view text) {
+    constexpr std::string_view kName = R"("id")";
+    const std::size_t name = text.find(kName);
+    const std::size_t at = name == std::string_view::npos
+                               ? name
+                               : text.find_first_not_of(": \t\r\n", name + kName.size());
+    std::int32_t id = 0;
+    if (at != std::string_view::npos) {
+        std::from_chars(text.data() + at, text.data() + text.size(), id);
+    }
+    return id;
 }
 
 Record schema_record(const std::string& subject, std::int32_t version, const SchemaValue& value) {

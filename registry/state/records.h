@@ -48,6 +48,8 @@ struct SchemaValue {
 
     // Errors: malformed, too_large.
     static Result<SchemaValue> read(std::string_view text);
+    // The id in a value that cannot be read, or 0.
+    static std::int32_t scan_for_id(std::string_view text);
 };
 
 Record schema_record(const std::string& subject, std::int32_t version, const SchemaValue& value);

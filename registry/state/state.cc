@@ -67,12 +67,24 @@ Status State::apply_schema(const Key& key, std::optional<std::string_view> text)
         remove_version(key.subject, key.version);
         return {};
     }
-    SchemaValue value = TRY(SchemaValue::read(*text));
     const std::string_view context = context_of(key.subject);
+    // A record of ours with the same key would let compaction destroy this one.
+    const auto ignore = [&](const Error& error) {
+        std::int32_t& last = x_last_ignored[key.subject];
+        last = std::max(last, key.version);
+        return fail(error);
+    };
+    auto read = SchemaValue::read(*text);
+    if (!read) {
+        x_marks.take_id(context, SchemaValue::scan_for_id(*text));
+        return ignore(read.error());
+    }
+    SchemaValue value = *std::move(read);
     x_marks.take_id(context, value.id);
     const Identified* const known = by_id(context, value.id);
     if (known != nullptr && known->content->text != value.content.text) {
-        return fail(Errc::conflict, fmt::format("the id {} already has another schema", value.id));
+        return ignore(
+            {Errc::conflict, fmt::format("the id {} already has another schema", value.id)});
     }
     remove_version(key.subject, key.version);
     add_version(key, std::move(value));
@@ -195,6 +207,11 @@ const Version* State::version(std::string_view subject, std::int32_t number) con
     }
     const auto found = std::ranges::lower_bound(*all, number, {}, &Version::number);
     return found != all->end() && found->number == number ? &*found : nullptr;
+}
+
+std::int32_t State::last_ignored(std::string_view subject) const {
+    const std::int32_t* const last = entry_in(x_last_ignored, subject);
+    return last == nullptr ? 0 : *last;
 }
 
 const Identified* State::by_id(std::string_view context, std::int32_t id) const {

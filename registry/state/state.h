@@ -67,6 +67,8 @@ class State {
     const Identified* by_id(std::string_view context, std::int32_t id) const;
     const Identified* by_content(std::string_view context, const Content& content) const;
     std::vector<const Identified*> by_guid(const Guid& guid) const;
+    // The highest version of a record that has had no effect, or 0.
+    std::int32_t last_ignored(std::string_view subject) const;
     // The versions that refer to this one directly.
     std::vector<VersionName> referrers(const std::string& subject, std::int32_t number) const;
     // The value of the CONFIG or MODE record of exactly this subject, or null.
@@ -109,6 +111,7 @@ class State {
     ByName<OrderedJson> x_modes;
     ByName<std::set<std::string>> x_foreign_keys;  // by our spelling of the key
     ByName<std::set<std::int32_t>> x_cleared;
+    ByName<std::int32_t> x_last_ignored;
     IdMarks x_marks;
 };
 

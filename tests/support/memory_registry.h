@@ -45,7 +45,8 @@ struct MemoryRegistry {
             operations != nullptr ? registry::Rights(*operations, "_schemas") : registry::Rights();
         registry::Decision decision = registry::decide({state, *call, rights});
         if (decision.examination) {
-            const auto findings = decision.examination->run({.avro = registry::parse_avro});
+            const auto findings = decision.examination->run(
+                {.avro = registry::parse_avro, .stored_avro = registry::parse_stored_avro});
             decision = registry::decide({state, *call, rights, &findings});
         }
         CHECK(!decision.examination && (decision.records.empty() || call->is_change()));

@@ -201,6 +201,14 @@ def mirror(rig):
     rig.checks.check("after a failover no id is given again", number > lost + SKIPPED_IDS // 2, number)
 
 
+def many_contexts(rig):
+    site, _ = rig.on_directory()
+    site.create("_schemas", settings={"cleanup.policy": "compact"})
+    lines = "\n".join("\t".join(schema(f":.{'long' * 240}{n}:value", 1, 1, '"int"')) for n in range(1200))
+    subprocess.run(["kcat", "-P", "-b", site.addresses, "-t", "_schemas", "-K", "\t"], input=lines, text=True, check=True, timeout=120)
+    rig.checks.equal("a change succeeds when the marks do not fit into one batch", replica(rig, site).register("new", '"long"'), 1)
+
+
 def many_schemas(rig):
     """Checks the memory, and prints times, which depend on the machine."""
     count = 100_000
@@ -236,5 +244,5 @@ def many_schemas(rig):
 
 
 if __name__ == "__main__":
-    PARTS = [take_over, on_apache_kafka, two_writers, restore, restore_of_the_topic, mirror, many_schemas]
+    PARTS = [take_over, on_apache_kafka, two_writers, restore, restore_of_the_topic, mirror, many_contexts, many_schemas]
     sys.exit(run_parts("registry_log", PARTS, sys.argv[1], sys.argv[2:]))

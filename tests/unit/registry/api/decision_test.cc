@@ -77,6 +77,8 @@ TEST_CASE("Refusals have Confluent's codes") {
         {"POST /subjects/a/versions", body_of("{"), 42201},
         {"POST /subjects/a/versions", body_of(R"("int")", R"(,"schemaType":"XML")"), 42201},
         {"POST /subjects/a/versions", "[" + std::string(30'000, ',') + "]", 400},
+        {"POST /subjects/b/versions",
+         body_of(R"("int")", R"(,"ruleSet":{"domainRules":[{"kind":"X"}]})"), 42201},
         {"GET /subjects/a/versions/0", "", 42202},
         {"PUT /config", R"({"compatibility":"SOME"})", 42203},
         {"PUT /config", R"({"compatibility":"NONE","defaultRuleSet":{"a":1}})", 42203},
@@ -220,6 +222,49 @@ TEST_CASE("Deletions and compaction never let an id return") {
         const std::string before = memory.ask("GET /schemas?deleted=true").body;
         memory.compact_and_restart();
         REQUIRE(memory.ask("GET /schemas?deleted=true").body == before);
+    }
+}
+
+TEST_CASE("A schema that was taken over with a wrong default is found and compared") {
+    MemoryRegistry memory;
+    const std::string wrong = record_of("A", R"({"name":"a","type":"string","default":null})");
+    REQUIRE(add(memory, "a", wrong) == 42201);
+    REQUIRE(memory.append(
+        schema_record("a", 1, {.id = 7, .content = {.type = "AVRO", .text = wrong}})));
+    REQUIRE(add(memory, "a", " " + wrong) == 7);
+    REQUIRE(add(memory, "a", record_of("A")) == 8);
+}
+
+TEST_CASE("A record that cannot be read keeps its id and its version") {
+    MemoryRegistry memory;
+    const std::string key = Key{KeyType::schema, "a", 3}.to_string();
+    REQUIRE(
+        !memory.append({key, R"({"subject":"a","id": 41,"schema":"\"int\"","references":[{}]})"}));
+    REQUIRE(add(memory, "a", R"("long")") == 42);
+    REQUIRE(memory.ask("GET /subjects/a/versions").body == "[4]");
+}
+
+TEST_CASE("A stated GUID outlives the record that has stated it") {
+    MemoryRegistry memory;
+    const std::string guid = "00000000-0000-0000-0000-00000000002a";
+    REQUIRE(memory.append({Key{KeyType::schema, "a", 1}.to_string(),
+                           fmt::format(R"({{"id":1,"guid":"{}","schema":"\"int\""}})", guid)}));
+    REQUIRE(add(memory, "b", R"("int")") == 1);
+    REQUIRE(memory.ask("DELETE /subjects/a/versions/1").status == 200);
+    memory.compact_and_restart();
+    REQUIRE(memory.ask("GET /schemas/guids/" + guid).status == 200);
+}
+
+TEST_CASE("References count each time that they are followed") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "a", record_of("A")) == 1);
+    Content wide{.type = "AVRO", .text = record_of("B")};
+    wide.references.assign(4'000, {"A", "a", 1});
+    REQUIRE(memory.append(schema_record("b", 1, {.id = 2, .content = wide})));
+    Content top;
+    for (int name = 0; name < 6; ++name) {
+        REQUIRE(dependencies_of(memory.state, ".", top).has_value() == (name < 5));
+        top.references.push_back({std::to_string(name), "b", 1});
     }
 }
 
