@@ -1,6 +1,6 @@
 # Stand-ins that unit tests of several modules share: add tests_support to LINK of millrace_unit_test.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
-list(FILTER sources EXCLUDE REGEX "_(check|load|main|sample|sweep)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "_(check|judge|load|main|sample|sweep|verdicts)\\.cc$")
 add_library(tests_support STATIC)
 millrace_sources(tests_support ${sources})
 target_link_libraries(tests_support PUBLIC millrace_flags fmt::fmt lib_base lib_runtime)
