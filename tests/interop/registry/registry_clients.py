@@ -68,7 +68,8 @@ def round_trip(kind, name, urls):
         data = serializer(value, context)
         assert deserializer(data, context) == value, name
         # A deserializer with the same client finds the answer to the registration in its cache.
-        assert serdes(kind, name, writing, writing)[1](data, context) == value, name
+        _, deserializer, value = serdes(kind, name, writing, writing)
+        assert deserializer(data, context) == value, name
         return data
 
 
