@@ -73,9 +73,13 @@ Status check_pins(Restores& restores, Cluster& origin) {
         return fail(Errc::conflict, "the restored cluster has lost tiered records");
     }
     target.destroy();
+    std::set<std::string> owners;  // one command removes all pins of an owner
     for (const auto& pin : TRY(origin.list(origin.id)).pins) {
+        owners.insert(pin.owner);
+    }
+    for (const std::string& owner : owners) {
         Command command = command_of(kafka::BackupAction::unpin);
-        command.owner = pin.owner;
+        command.owner = owner;
         TRY(origin.insist(command));
     }
     return {};
