@@ -151,7 +151,7 @@ TEST_CASE("The pieces of a slow partition stay few, and its records are not uplo
     for (const Entries& object : model.objects) {
         uploaded += object.size();
     }
-    CHECK(uploaded < 8 * 3000);
+    CHECK(uploaded < std::size_t{8} * 3000);
 }
 
 Image image_of_epochs(Model& model, int count) {
