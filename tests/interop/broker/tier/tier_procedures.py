@@ -42,6 +42,7 @@ def settings(rig):
     site.restart()
     site.fill(place)
     site.assert_whole(place)
+    wait(lambda: site.offset(place, LATEST_TIERED) != -1, "the restarted leader knows its remote part")
     rig.checks.equal("remote.log.copy.disable stops the uploads, and all is read", site.offset(place, LATEST_TIERED), uploaded)
 
     local = site.offset(place, EARLIEST_LOCAL)
