@@ -1,5 +1,7 @@
 #include "lib/base/java_values.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -170,6 +172,34 @@ std::string to_text(double value) {
         out += "E" + std::to_string(*parse_int32(text.substr(exponent + 1)));
     }
     return out;
+}
+
+std::optional<std::string> big_decimal_text(std::string_view number) {
+    constexpr std::int64_t kPlainPowerMin = -6;
+    const std::size_t mark = std::min(number.find_first_of("eE"), number.size());
+    const auto exponent = parse_int32(mark < number.size() ? number.substr(mark + 1) : "0");
+    if (!exponent) {
+        return std::nullopt;
+    }
+    const std::size_t point = number.find('.');
+    const auto places = static_cast<std::int64_t>(point < mark ? mark - point - 1 : 0);
+    const std::int64_t scale = places - *exponent;
+    std::string digits(number.substr(0, mark));
+    std::erase_if(digits, [](char c) { return c == '-' || c == '.'; });
+    digits.erase(0, std::min(digits.find_first_not_of('0'), digits.size() - 1));
+    const std::string sign = number.starts_with('-') && digits != "0" ? "-" : "";
+    // The power of ten of the first digit.
+    const std::int64_t power = std::ssize(digits) - 1 - scale;
+    if (power < INT32_MIN || power > INT32_MAX) {
+        return std::nullopt;
+    }
+    if (scale < 0 || power < kPlainPowerMin) {
+        digits.insert(1, digits.size() > 1 ? "." : "");
+        return fmt::format("{}{}E{:+}", sign, digits, power);
+    }
+    digits.insert(0, static_cast<std::size_t>(std::max<std::int64_t>(-power, 0)), '0');
+    digits.insert(digits.size() - static_cast<std::size_t>(scale), scale > 0 ? "." : "");
+    return sign + digits;
 }
 
 bool equals_ignoring_case(std::string_view a, std::string_view b) {

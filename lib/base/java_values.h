@@ -36,6 +36,9 @@ std::vector<std::string> list_elements(std::string_view text);
 std::string to_text(std::int32_t value);
 std::string to_text(std::int64_t value);
 std::string to_text(double value);
+// What BigDecimal.toString() writes for a number in JSON's syntax: 1.50, 1E+10, 1E-7. The result is
+// empty if the exponent does not fit 32 bits.
+std::optional<std::string> big_decimal_text(std::string_view number);
 
 // String.equalsIgnoreCase for letters of ASCII.
 bool equals_ignoring_case(std::string_view a, std::string_view b);

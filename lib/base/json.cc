@@ -135,6 +135,7 @@ std::unexpected<Error> explain_error(std::string_view text) {
 struct OrderedBuilder {
     using Kind = OrderedJson::Kind;
 
+    Fractions fractions;
     OrderedJson root;
     std::vector<OrderedJson*> open;
     std::string next_key;
@@ -161,8 +162,12 @@ struct OrderedBuilder {
         return scalar(Kind::integer, std::to_string(value));
     }
     bool number_float(double value, const std::string& given) {
-        const bool is_integer = given.find_first_of(".eE") == std::string::npos;
-        return is_integer ? scalar(Kind::integer, given) : scalar(Kind::real, java::to_text(value));
+        const std::string text =
+            fractions == Fractions::exact ? java::big_decimal_text(given).value_or(given) : given;
+        if (text.find_first_of(".eE") == std::string::npos) {
+            return scalar(Kind::integer, text);
+        }
+        return scalar(Kind::real, fractions == Fractions::exact ? text : java::to_text(value));
     }
     bool string(const std::string& value) { return scalar(Kind::string, value); }
     static bool binary(Json::binary_t&) { return false; }
@@ -187,9 +192,9 @@ struct OrderedBuilder {
 
 }  // namespace
 
-Result<OrderedJson> read_ordered_json(std::string_view text) {
+Result<OrderedJson> read_ordered_json(std::string_view text, Fractions fractions) {
     TRY(check_limits(text));
-    OrderedBuilder builder;
+    OrderedBuilder builder{.fractions = fractions};
     if (!Json::sax_parse(text, &builder)) {
         return explain_error(text);
     }

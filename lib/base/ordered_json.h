@@ -21,7 +21,7 @@ struct OrderedJson {
     // The key of this value in the object that holds it.
     std::string key;
     // The content of a string. For other scalars, what Jackson prints: null, true, 1.5 for 1.50,
-    // 1.0E10 for 1e10, and all digits of an integer of any size.
+    // 1.0E10 for 1e10 (but see Fractions), and all digits of an integer of any size.
     std::string text;
     // The elements of an array, or the members of an object in the given order.
     std::vector<OrderedJson> children;
@@ -41,8 +41,13 @@ struct OrderedJson {
     void index_keys();
 };
 
+// How a number with a fraction or an exponent is kept: rounded as Java's Double, or with all its
+// digits as Java's BigDecimal, which prints 1.50 as it is and 1e10 as 1E+10.
+enum class Fractions : std::uint8_t { rounded, exact };
+
 // It has the limits and the errors of read_json, and is defined beside it.
-Result<OrderedJson> read_ordered_json(std::string_view text);
+Result<OrderedJson> read_ordered_json(std::string_view text,
+                                      Fractions fractions = Fractions::rounded);
 
 enum class KeyOrder : std::uint8_t { given, sorted };
 

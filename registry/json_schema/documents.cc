@@ -91,7 +91,8 @@ Status Documents::load(std::string_view text, std::span<const Referenced> refere
 
 Status Documents::add(std::string_view name, std::string_view text) {
     const std::string what = name.empty() ? "the schema" : "the reference " + in_quotes(name);
-    OrderedJson value = TRY(with_context(what + " is not valid JSON", read_ordered_json(text)));
+    OrderedJson value =
+        TRY(with_context(what + " is not valid JSON", read_ordered_json(text, Fractions::exact)));
     x_documents.push_back({std::string(name), std::move(value)});
     Resource resource = {.root = &x_documents.back().value};
     if (!name.empty()) {

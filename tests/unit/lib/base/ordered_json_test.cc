@@ -28,6 +28,26 @@ TEST_CASE("Ordered JSON is printed as Jackson prints it") {
     REQUIRE(printed(R"("\u001f\n\/\u0041\"\\")") == R"("\u001F\n/A\"\\")");
 }
 
+TEST_CASE("Exact fractions are printed as Java's BigDecimal prints them") {
+    const std::vector<std::pair<std::string, std::string>> cases = {
+        {"1.50", "1.50"},
+        {"-0.0", "0.0"},
+        {"1e10", "1E+10"},
+        {"1.5e1", "15"},
+        {"-12.50E+3", "-1.250E+4"},
+        {"0.000001", "0.000001"},
+        {"0.00000012", "1.2E-7"},
+        {"0.00000000", "0E-8"},
+        {"125e-5", "0.00125"},
+        {"99999999999999999.99", "99999999999999999.99"},
+        {"0e99999999999", "0e99999999999"},  // Java refuses this exponent
+    };
+    for (const auto& [given, expected] : cases) {
+        REQUIRE(read_ordered_json(given, Fractions::exact)->text == expected);
+        REQUIRE(read_ordered_json(expected, Fractions::exact)->text == expected);
+    }
+}
+
 TEST_CASE("Ordered JSON keeps the last value of a repeated key in the place of the first") {
     const std::string text = R"({"b":1,"a":2,"b":3,"c":4,"b":5})";
     REQUIRE(printed(text) == R"({"b":5,"a":2,"c":4})");

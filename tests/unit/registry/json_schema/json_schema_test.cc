@@ -77,9 +77,9 @@ TEST_CASE("A JSON Schema's canonical text is compact, and its normalized text ha
     const auto schema = parse_json_schema(
         spelled("{ 'type': 'object', 'required': ['b', 'a'],\n'x': {'b': 1.50, 'a': 1} }"), {});
     REQUIRE((*schema)->canonical() ==
-            spelled("{'type':'object','required':['b','a'],'x':{'b':1.5,'a':1}}"));
+            spelled("{'type':'object','required':['b','a'],'x':{'b':1.50,'a':1}}"));
     REQUIRE((*schema)->normalized() ==
-            spelled("{'required':['b','a'],'type':'object','x':{'a':1,'b':1.5}}"));
+            spelled("{'required':['b','a'],'type':'object','x':{'a':1,'b':1.50}}"));
 }
 
 TEST_CASE("A faulty JSON Schema is refused with the place and the reason") {
