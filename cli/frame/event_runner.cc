@@ -16,6 +16,9 @@ namespace {
 
 constexpr Duration kSlow = 3s;
 constexpr Duration kPollInterval = 20ms;
+// `timeout` signals its child and then its process group, and a terminal that is closed sends SIGHUP
+// beside the shell's. Signals that follow each other this closely are one request.
+constexpr Duration kSameRequest = 200ms;
 
 }  // namespace
 
@@ -46,10 +49,12 @@ class SignalWatch final : private runtime::Watched {
     void on_events(std::uint32_t) override {
         signalfd_siginfo info{};
         while (::read(x_descriptor.get(), &info, sizeof info) == sizeof info) {
-            if (x_received != 0) {
+            if (x_received == 0) {
+                x_received = static_cast<int>(info.ssi_signo);
+                x_received_at = x_loop.now();
+            } else if (x_loop.now() - x_received_at > kSameRequest) {
                 ::_exit(exit_of_signals + static_cast<int>(info.ssi_signo));
             }
-            x_received = static_cast<int>(info.ssi_signo);
         }
     }
 
@@ -58,6 +63,7 @@ class SignalWatch final : private runtime::Watched {
     runtime::WatchId x_watch{};
     sigset_t x_mask_before{};
     int x_received = 0;
+    Instant x_received_at;
 };
 
 EventRunner::EventRunner() : x_network(x_loop) {

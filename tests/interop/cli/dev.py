@@ -201,6 +201,15 @@ class Dev(unittest.TestCase):
         self.assertRegex(shown, r"Registry +not started: port 8081 is in use by python3.*--registry-port")
         self.end(process)
 
+    def test_two_signals_at_once_as_from_timeout_end_both_servers(self):
+        process, _ = self.start()
+        # Two different signals, because the kernel merges equal ones that wait.
+        for number in signal.SIGSTOP, signal.SIGHUP, signal.SIGTERM, signal.SIGCONT:
+            process.send_signal(number)
+        self.assertEqual(process.wait(PATIENCE), 0)
+        for port in 2181, 9092:
+            self.assertRaises(OSError, socket.create_connection, ("127.0.0.1", port), 1)
+
     def test_a_server_that_dies_ends_it_with_the_reason(self):
         process, _ = self.start()
         pids = [int(entry.name) for entry in pathlib.Path("/proc").iterdir() if entry.name.isdigit() and self.is_broker(entry)]
