@@ -17,7 +17,7 @@ FROM scratch AS root
 COPY --from=build /image /
 ENV PATH=/opt/kafka/bin:/usr/bin KAFKA_HOME=/opt/kafka ZK_HOME=/opt/kafka
 WORKDIR /var/lib/millrace
-EXPOSE 2181 9092
+EXPOSE 2181 8081 9092
 ENTRYPOINT ["docker-entrypoint.sh"]
 
 FROM root AS zookeeper

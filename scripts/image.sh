@@ -29,7 +29,7 @@ layer=$(sha256sum "$work/image/layer.tar" | cut -d' ' -f1)
 config() {
   printf '{"architecture":"%s","os":"linux","created":"1970-01-01T00:00:00Z","config":{%s},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
     "$target_arch" \
-    '"Env":["PATH=/opt/kafka/bin:/usr/bin","KAFKA_HOME=/opt/kafka","ZK_HOME=/opt/kafka"],"Entrypoint":["docker-entrypoint.sh"],"Cmd":'"$2"',"WorkingDir":"/var/lib/millrace","ExposedPorts":{"2181/tcp":{},"9092/tcp":{}}' \
+    '"Env":["PATH=/opt/kafka/bin:/usr/bin","KAFKA_HOME=/opt/kafka","ZK_HOME=/opt/kafka"],"Entrypoint":["docker-entrypoint.sh"],"Cmd":'"$2"',"WorkingDir":"/var/lib/millrace","ExposedPorts":{"2181/tcp":{},"8081/tcp":{},"9092/tcp":{}}' \
     "$layer" >"$work/image/$1"
 }
 config millrace.json '[]'
