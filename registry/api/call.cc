@@ -8,6 +8,7 @@
 
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
+#include "registry/api/contract.h"
 #include "registry/state/subject.h"
 
 namespace millrace::registry {
@@ -98,6 +99,7 @@ OrRefusal<std::string> checked_subject(std::string_view context, std::string_vie
 Verdict take_segment(Call& call, std::string_view word, const std::string& segment) {
     if (word == "S") {
         call.subject = OR_REFUSE(checked_subject(call.context, segment));
+        call.names_context = call.names_context || segment.starts_with(":.");
     } else if (word == "V") {
         call.version =
             segment == "latest" ? kLatestVersion : parse_integer<std::int32_t>(segment).value_or(0);
@@ -123,31 +125,17 @@ Verdict take_segment(Call& call, std::string_view word, const std::string& segme
     return {};
 }
 
-// Clients fail on every answer with a kind or a mode that they do not know.
-Verdict check_rules(const OrderedJson* rule_set) {
-    const auto is_among = [](const OrderedJson& rule, std::string_view key,
-                             std::initializer_list<std::string_view> known) {
-        const std::string* const text = text_in(rule, key);
-        return json_in(rule, key).empty() ||
-               (text != nullptr && std::ranges::count(known, *text) > 0);
-    };
-    const auto is_valid = [&is_among](const OrderedJson& rule) {
-        return rule.is_object() && is_among(rule, "kind", {"TRANSFORM", "CONDITION"}) &&
-               is_among(rule, "mode",
-                        {"UPGRADE", "DOWNGRADE", "UPDOWN", "WRITE", "READ", "WRITEREAD"});
-    };
-    for (const std::string_view key : {"domainRules", "migrationRules", "encodingRules"}) {
-        const OrderedJson* const rules =
-            rule_set != nullptr && rule_set->is_object() ? rule_set->find(key) : nullptr;
-        if (rules != nullptr && rules->kind != OrderedJson::Kind::null &&
-            !(rules->is_array() && std::ranges::all_of(rules->children, is_valid))) {
-            return refuse(
-                Code::bad_schema,
-                "Invalid schema: " + std::string(key) +
-                    " must be an array of rules, with the kind TRANSFORM or CONDITION, and "
-                    "the mode UPGRADE, DOWNGRADE, UPDOWN, WRITE, READ or WRITEREAD");
-        }
+Status take_content(Call& call, OrderedJson& object) {
+    call.keeps_latest_schema =
+        call.route == Route::add_version && json_in(object, "schema").empty() &&
+        !(json_in(object, "metadata").empty() && json_in(object, "ruleSet").empty());
+    if (call.keeps_latest_schema) {
+        object.children.push_back({.kind = OrderedJson::Kind::string, .key = "schema"});
+        object.index_keys();
     }
+    call.content = TRY(Content::read(object));
+    call.content.metadata = TRY(canonical_metadata(call.content.metadata));
+    call.content.rules = TRY(canonical_rules(call.content.rules));
     return {};
 }
 
@@ -165,12 +153,9 @@ Verdict take_body(Call& call, std::string_view body) {
         call.settings = std::move(*object);
         return {};
     }
-    auto content = Content::read(*object);
-    if (!content) {
-        return refuse(Code::bad_schema, "Invalid schema: " + content.error().message);
+    if (const Status taken = take_content(call, *object); !taken) {
+        return refuse(Code::bad_schema, "Invalid schema: " + taken.error().message);
     }
-    OR_REFUSE(check_rules(object->find("ruleSet")));
-    call.content = std::move(*content);
     if (call.route == Route::add_version) {
         if (name_in_context(call.subject).empty()) {
             return refuse(Code::bad_subject, "The subject names only a context");
@@ -209,6 +194,7 @@ OrRefusal<Call> Call::read(const runtime::HttpRequest& request) {
         const std::string name(trim_text(segments[1], ":"));
         call.context = context_of((name.starts_with('.') ? ":" : ":.") + name);
         call.subject = OR_REFUSE(checked_subject(call.context, ""));
+        call.names_context = true;
         segments = segments.subspan(2);
     }
     const RouteRow* const row = OR_REFUSE(find_route(request, segments));

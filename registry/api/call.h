@@ -58,6 +58,8 @@ struct Call {
     Content content;       // of the routes that take a schema
     OrderedJson settings;  // of set_config and set_mode
     bool is_forwarded = false;
+    bool names_context = false;        // in its path, even if that is the default context
+    bool keeps_latest_schema = false;  // the content has only metadata or rules
 
     static OrRefusal<Call> read(const runtime::HttpRequest& request);
 

@@ -46,6 +46,10 @@ Outcome dispatch(const Question& question) {
             return list_versions(question, subject);
         case Route::version:
         case Route::version_text:
+            // A reference has a number. The latest version decides what a producer writes.
+            return read_version(question, question.call.version == kLatestVersion
+                                              ? subject
+                                              : in_any_context(question, subject));
         case Route::referenced_by:
             return read_version(question, subject);
         case Route::config:
@@ -53,7 +57,7 @@ Outcome dispatch(const Question& question) {
         case Route::mode:
             return read_setting(question, KeyType::mode);
         case Route::look_up:
-            return look_up_schema(question, subject);
+            return look_up_schema(question, in_any_context(question, subject));
         case Route::test_compatibility:
             return test_compatibility(question, subject);
         case Route::add_version:

@@ -88,7 +88,8 @@ Status compare_with(const Examination& work, const Formats& formats, const Schem
     return {};
 }
 
-Result<Findings> examine(const Examination& work, const Formats& formats) {
+Result<Findings> examine(const Examination& work, const Formats& formats,
+                         const std::function<bool()>& is_late) {
     auto parsed = parse_content(formats, work.content, work.dependencies);
     Findings findings{.content = work.content, .is_normalized = work.normalizes};
     // A producer has to find a schema that was taken over, even if it could not be registered here.
@@ -113,6 +114,14 @@ Result<Findings> examine(const Examination& work, const Formats& formats) {
         if (findings.twin || !findings.flaws.empty()) {
             break;
         }
+        if (is_late && is_late()) {
+            findings.refusal = refusal(
+                Code::timed_out,
+                fmt::format("Comparing the schema with {} versions takes too long; delete old "
+                            "versions, or choose a level that is not transitive",
+                            work.earlier.size()));
+            break;
+        }
         TRY(with_context(fmt::format("The schema cannot be compared with version {}, which only "
                                      "the compatibility level NONE would skip",
                                      earlier.number),
@@ -123,8 +132,8 @@ Result<Findings> examine(const Examination& work, const Formats& formats) {
 
 }  // namespace
 
-Findings Examination::run(const Formats& formats) const {
-    auto findings = examine(*this, formats);
+Findings Examination::run(const Formats& formats, const std::function<bool()>& is_late) const {
+    auto findings = examine(*this, formats, is_late);
     if (!findings) {
         return {.refusal = refusal(Code::bad_schema, findings.error().message),
                 .source = content.text};

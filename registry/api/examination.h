@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -61,7 +62,8 @@ struct Examination {
     bool checks_forward = false;
     ComparisonOptions options;
 
-    Findings run(const Formats& formats) const;
+    // `is_late` is asked before each comparison. Only a single one has a bound on its steps.
+    Findings run(const Formats& formats, const std::function<bool()>& is_late = {}) const;
 };
 
 }  // namespace millrace::registry

@@ -69,13 +69,18 @@ std::string listed_prefix(const Call& call) {
     return prefix.empty() && call.subject.empty() ? ":*:" : qualified(call.context, prefix);
 }
 
-bool may_read(const Question& question, const Identified& identified, std::string_view hint) {
+// A version of the schema that the caller may read, or null. One of the hinted subject comes first.
+const VersionName* readable_use(const Question& question, const Identified& identified,
+                                std::string_view hint) {
     const auto is_allowed = [&](const VersionName& use) {
         return question.rights.allows(Operation::describe, use.subject);
     };
-    const auto hinted = std::ranges::find(identified.uses, hint, &VersionName::subject);
-    return (hinted != identified.uses.end() && is_allowed(*hinted)) ||
-           std::ranges::any_of(identified.uses, is_allowed);
+    auto use = std::ranges::find(identified.uses, qualified(identified.context, hint),
+                                 &VersionName::subject);
+    if (use == identified.uses.end() || !is_allowed(*use)) {
+        use = std::ranges::find_if(identified.uses, is_allowed);
+    }
+    return use == identified.uses.end() ? nullptr : &*use;
 }
 
 std::unexpected<Reply> refuse_schema() {
@@ -120,13 +125,18 @@ Outcome with_text(const Question& question, std::string_view context, const Cont
         render(question.findings->refusal ? content.text : question.findings->content.text));
 }
 
-Outcome schema_reply(const Question& question, const Identified& identified) {
+Outcome schema_reply(const Question& question, const Identified& identified,
+                     const VersionName& use) {
     const StoredContent& content = *identified.content;
     return with_text(question, identified.context, content, [&](const std::string& text) {
         if (question.call.route == Route::schema_text) {
             return text;
         }
         ObjectText object;
+        // Clients resolve the references in the context of this subject.
+        if (identified.context != kDefaultContext) {
+            object.text("subject", use.subject);
+        }
         object.text("guid", guid_text(content.guid));
         content.describe(object);
         if (question.call.flag("fetchMaxId")) {
@@ -201,13 +211,19 @@ std::string version_json(std::string_view subject, const Version& version, std::
     return object.text("schema", text).json("deleted", version.is_deleted ? "true" : "").close();
 }
 
-std::string metadata_property(const Content& content, std::string_view name) {
-    if (content.metadata.empty()) {
-        return "";
+std::string in_any_context(const Question& question, const std::string& subject) {
+    const State& state = question.state;
+    if (question.call.names_context || context_of(subject) != kDefaultContext ||
+        state.versions(subject) != nullptr) {
+        return subject;
     }
-    const auto metadata = read_object(content.metadata);
-    const OrderedJson* const properties = metadata ? metadata->find("properties") : nullptr;
-    return properties != nullptr ? json_in(*properties, name) : "";
+    for (const auto& [context, ids] : state.contexts()) {
+        if (std::string there = qualified(context, subject);
+            find_subject(state, there, question.call.flag("deleted"))) {
+            return there;
+        }
+    }
+    return subject;
 }
 
 Outcome list_contexts(const Question& question) {
@@ -263,12 +279,13 @@ Outcome read_by_id(const Question& question, const std::string& subject) {
     if (identified == nullptr) {
         return refuse(Code::no_schema, fmt::format("Schema {} not found", id));
     }
-    if (!may_read(question, *identified, subject)) {
+    const VersionName* const use = readable_use(question, *identified, subject);
+    if (use == nullptr) {
         return refuse_schema();
     }
     const Route route = question.call.route;
     return route == Route::schema || route == Route::schema_text
-               ? schema_reply(question, *identified)
+               ? schema_reply(question, *identified, *use)
                : list_uses(question, *identified);
 }
 
@@ -278,12 +295,13 @@ Outcome read_by_guid(const Question& question) {
         return refuse(Code::no_schema,
                       fmt::format("Schema {} not found", guid_text(question.call.guid)));
     }
-    std::erase_if(found, [&](const Identified* one) { return !may_read(question, *one, ""); });
+    std::erase_if(
+        found, [&](const Identified* one) { return readable_use(question, *one, "") == nullptr; });
     if (found.empty()) {
         return refuse_schema();
     }
     if (question.call.route == Route::guid) {
-        return schema_reply(question, *found.front());
+        return schema_reply(question, *found.front(), *readable_use(question, *found.front(), ""));
     }
     Page page(question.call);
     for (const Identified* const one : found) {

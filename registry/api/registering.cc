@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "registry/api/contract.h"
 #include "registry/api/dependencies.h"
 #include "registry/api/routes.h"
 #include "registry/state/subject.h"
@@ -46,6 +47,16 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, 
                 .content = question.call.content,
                 .normalizes = question.call.flag("normalize") ||
                               config_text(state, subject, "normalize") == "true"};
+    if (question.call.keeps_latest_schema) {
+        const auto latest = find_version(state, subject, kLatestVersion, false);
+        if (!latest) {
+            return refuse(Code::bad_schema,
+                          "Invalid schema: the first version of a subject needs the member schema");
+        }
+        offer.content.type = (*latest)->content->type;
+        offer.content.text = (*latest)->content->text;
+        offer.content.references = (*latest)->content->references;
+    }
     for (Reference& reference : offer.content.references) {
         const std::string target = qualified(context_of(subject), reference.subject);
         // No early return, so that the brokers are asked about all of these topics at once.
@@ -75,8 +86,8 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, 
 bool is_candidate(const Offer& offer, const Content& stored) {
     const Content& given = offer.content;
     return stored.type == given.type &&
-           (given.metadata.empty() || given.metadata == stored.metadata) &&
-           (given.rules.empty() || given.rules == stored.rules) &&
+           (given.metadata.empty() || is_same_metadata(given.metadata, stored.metadata)) &&
+           (given.rules.empty() || are_same_rules(given.rules, stored.rules)) &&
            (stored.references == given.references ||
             (offer.normalizes && sorted_references(stored.references) == given.references));
 }
@@ -112,7 +123,8 @@ OrRefusal<Examination> examination_of(const Offer& offer) {
 void inherit(const Offer& offer, Content& content) {
     if (!offer.versions.empty()) {
         const Content& latest = *offer.versions.front()->content;
-        content.metadata = content.metadata.empty() ? latest.metadata : content.metadata;
+        content.metadata =
+            content.metadata.empty() ? inherited_metadata(latest.metadata) : content.metadata;
         content.rules = content.rules.empty() ? latest.rules : content.rules;
     }
 }
@@ -124,9 +136,9 @@ std::vector<const Version*> versions_to_compare(const Offer& offer, bool is_tran
     if (!group.empty()) {
         Content annotated{.metadata = offer.content.metadata};
         inherit(offer, annotated);
-        const std::string value = metadata_property(annotated, group);
+        const std::string value = metadata_property(annotated.metadata, group);
         std::erase_if(versions, [&](const Version* one) {
-            return metadata_property(*one->content, group) != value;
+            return metadata_property(one->content->metadata, group) != value;
         });
     }
     versions.resize(is_transitive ? versions.size() : std::min<std::size_t>(versions.size(), 1));

@@ -28,8 +28,9 @@ OrRefusal<const Versions*> find_subject(const State& state, const std::string& s
                                         bool with_deleted);
 // The text is the stored one, unless the caller has asked for another form.
 std::string version_json(std::string_view subject, const Version& version, std::string_view text);
-// A property in the metadata, as JSON. It is empty if there is none.
-std::string metadata_property(const Content& content, std::string_view name);
+// The subject of a request that names no context may be in any of them. Clients rely on that for
+// the references of a schema that they have found in another context.
+std::string in_any_context(const Question& question, const std::string& subject);
 
 // registering.cc
 Outcome look_up_schema(const Question& question, const std::string& subject);

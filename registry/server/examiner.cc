@@ -1,5 +1,8 @@
 #include "registry/server/examiner.h"
 
+#include <atomic>
+#include <memory>
+
 #include "lib/base/check.h"
 
 namespace millrace::registry {
@@ -20,10 +23,12 @@ runtime::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
         co_return fail(Errc::timed_out, "other schemas are still being parsed");
     }
     ++x_running;
+    const auto is_late = std::make_shared<std::atomic<bool>>(false);
+    const runtime::TimerId timer = x_loop.run_at(deadline, [is_late] { *is_late = true; });
     auto found = co_await runtime::Answer<Findings>([&](const auto& then) {
-        auto task = [this, then, work = std::move(work)] {
-            x_loop.post(
-                [then, findings = work.run(x_formats)]() mutable { then(std::move(findings)); });
+        auto task = [this, then, is_late, work = std::move(work)] {
+            Findings findings = work.run(x_formats, [&is_late] { return is_late->load(); });
+            x_loop.post([then, done = std::move(findings)]() mutable { then(std::move(done)); });
         };
         if (x_has_threads) {
             const bool is_taken = x_workers.submit(std::move(task));
@@ -32,6 +37,7 @@ runtime::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
             task();
         }
     });
+    x_loop.cancel(timer);
     --x_running;
     x_ended.notify();
     co_return found;

@@ -15,7 +15,8 @@ class Examiner {
     Examiner(runtime::Loop& loop, const Formats& formats, bool has_threads)
         : x_loop(loop), x_formats(formats), x_has_threads(has_threads), x_ended(loop) {}
 
-    // Work that has no thread by its deadline is never begun. Errors: busy, timed_out.
+    // Work that has no thread by its deadline is never begun, and work that is under way then ends
+    // after its current comparison. Errors: busy, timed_out.
     runtime::Job<Findings> examine(Examination work, Instant deadline);
 
  private:

@@ -109,6 +109,9 @@ runtime::Job<Decision> Replica::evaluate(const Request& request, bool may_write)
             co_return decision;
         }
     }
+    if (findings && findings->refusal) {
+        co_return Decision{.reply = *findings->refusal};
+    }
     co_return fail(Errc::timed_out, "the request has waited too long");
 }
 

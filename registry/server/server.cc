@@ -127,7 +127,10 @@ class HttpRegistry final : public Server {
             }
         }
         if (x_is_stopping) {
-            return refuse(Code::overloaded, "This replica is stopping");
+            // With this code, the replica that has forwarded a change tries the next writer.
+            return refuse(
+                request.headers.contains(kForwardedHeader) ? Code::no_writer : Code::overloaded,
+                "This replica is stopping");
         }
         if (x_requests.size() >= kOpenRequestsMax ||
             x_open_bytes + request.body.size() > kOpenBytesMax) {

@@ -45,6 +45,20 @@ def hanging_writer(rig):
     rig.checks.equal("nor does it when it is elected again", answer.get("error_code"), 50004)
 
 
+def stopping_writer(rig):
+    site, _ = rig.on_directory()
+    writer = Registry(rig.stack, rig.binaries, rig.folder, site.addresses)
+    writer.register("a", '"int"')
+    # Without an answer from the broker, it takes seconds to leave its group.
+    broker = site.brokers[0].process
+    broker.send_signal(signal.SIGSTOP)
+    rig.stack.callback(broker.send_signal, signal.SIGCONT)
+    writer.process.terminate()
+    wait(lambda: writer.call("GET /")[0] == 503, "the writer is stopping")
+    _, answer = writer.call(*NEW_SCHEMA, headers={"X-Millrace-Forwarded": "/"})
+    rig.checks.equal("a stopping writer sends a forwarded change on to the next one", answer.get("error_code"), 50004)
+
+
 def brokers_down(rig):
     site, _ = rig.on_directory(3)
     site.commit("readers", site.create("orders"), 0)
@@ -115,5 +129,5 @@ def standby(rig):
 
 
 if __name__ == "__main__":
-    parts = [hanging_writer, brokers_down, no_transactions, keystores, web_pages, standby]
+    parts = [hanging_writer, stopping_writer, brokers_down, no_transactions, keystores, web_pages, standby]
     sys.exit(run_parts("registry_operation", parts, sys.argv[1], sys.argv[2:]))

@@ -4,6 +4,7 @@
 
 #include "lib/base/random.h"
 #include "registry/api/dependencies.h"
+#include "registry/avro/avro.h"
 #include "registry/state/subject.h"
 #include "tests/support/memory_registry.h"
 
@@ -134,6 +135,74 @@ TEST_CASE("A referenced version stays, and chains of references are bounded") {
     }
     REQUIRE(dependencies_of(memory.state, ".", {.references = {{"R", "s99", 1}}})->size() == 100);
     REQUIRE(!dependencies_of(memory.state, ".", {.references = {{"R", "s100", 1}}}));
+}
+
+TEST_CASE("Each client's spelling of metadata and rules finds the same version") {
+    MemoryRegistry memory;
+    const std::string typed = R"(,"metadata":{"properties":{"major":2},"sensitive":[]},)"
+                              R"("ruleSet":{"domainRules":[{"name":"r","tags":["b","a"]}]})";
+    const std::string by_java =
+        R"(,"metadata":{"properties":{"major":"2"}},"ruleSet":{"domainRules":[{"disabled":false,)"
+        R"("kind":"TRANSFORM","mode":"WRITEREAD","name":"r","tags":["a","b"]}]})";
+    REQUIRE(add(memory, "a", R"("int")", typed) == 1);
+    REQUIRE(memory.ask("GET /schemas/ids/1").body.contains(by_java));
+    REQUIRE(number_of(memory.ask("POST /subjects/a", body_of(R"("int")", by_java))) == 1);
+
+    REQUIRE(memory.append({Key{KeyType::schema, "old", 1}.to_string(),
+                           R"({"id":7,"schema":"\"long\"")" + typed + "}"}));
+    REQUIRE(add(memory, "old", R"("long")", by_java) == 7);
+
+    for (const char* const wrong :
+         {R"(,"metadata":{"properties":{"k":[]}})", R"(,"metadata":{"tags":{"k":"PII"}})",
+          R"(,"ruleSet":{"domainRules":[{"params":["k"]}]})", R"(,"ruleSet":{"domainRules":[1]})",
+          R"(,"ruleSet":{"domainRules":[{"disabled":"no"}]})"}) {
+        REQUIRE(add(memory, "b", R"("int")", wrong) == 42201);
+    }
+}
+
+TEST_CASE("A new version keeps what its request leaves out, except the number in its metadata") {
+    MemoryRegistry memory;
+    const std::string rules = R"({"ruleSet":{"domainRules":[{"name":"r"}]}})";
+    REQUIRE(number_of(memory.ask("POST /subjects/a/versions", rules)) == 42201);
+    REQUIRE(add(memory, "a", R"("int")",
+                R"(,"metadata":{"properties":{"confluent:version":"1","k":"v"}})") == 1);
+    REQUIRE(number_of(memory.ask("POST /subjects/a/versions", rules)) == 2);
+    REQUIRE(number_of(memory.ask("POST /subjects/a/versions", rules)) == 2);
+    const Content& second = *memory.state.version("a", 2)->content;
+    REQUIRE(second.text == R"("int")");
+    REQUIRE(second.metadata == R"({"properties":{"k":"v"}})");
+    REQUIRE(second.rules.contains(R"("name":"r")"));
+}
+
+TEST_CASE("A client that names no context finds the references of a schema in another one") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, ":.team:money", record_of("Money")) == 1);
+    const std::string order =
+        body_of(record_of("Order", R"({"name":"price","type":"Money"})"),
+                R"(,"references":[{"name":"Money","subject":"money","version":1}])");
+    REQUIRE(number_of(memory.ask("POST /subjects/:.team:orders/versions", order)) == 2);
+    REQUIRE(memory.ask("GET /schemas/ids/2?subject=orders")
+                .body.contains(R"("subject":":.team:orders")"));
+    REQUIRE(number_of(memory.ask("GET /subjects/money/versions/1")) == 1);
+    REQUIRE(number_of(memory.ask("POST /subjects/orders", order)) == 2);
+    for (const char* const line :
+         {"GET /subjects/:.:money/versions/1", "GET /contexts/./subjects/money/versions/1",
+          "GET /subjects/money/versions/latest", "DELETE /subjects/money/versions/1"}) {
+        REQUIRE(number_of(memory.ask(line)) == 40401);
+    }
+}
+
+TEST_CASE("An examination compares no further version once its request is late") {
+    const auto earlier = std::make_shared<StoredContent>();
+    earlier->text = R"("int")";
+    const Examination work{.content = {.text = R"("long")"},
+                           .earlier = {{2, earlier, {}}, {1, earlier, {}}},
+                           .checks_backward = true};
+    const Formats formats{.avro = parse_avro, .stored_avro = parse_stored_avro};
+    REQUIRE(!work.run(formats).refusal);
+    int asked = 0;
+    const Findings late = work.run(formats, [&asked] { return ++asked > 1; });
+    REQUIRE(number_of(late.refusal.value_or(Reply())) == 50002);
 }
 
 TEST_CASE("Foreign records keep their text, their members and their keys") {
