@@ -55,7 +55,7 @@ std::optional<zk::ConnectString> coordinators_of(const World& world,
     }
     for (const reconcile::PodView& pod :
          world.caches.pods({name_space, cluster.spec.ensemble}, resources::Role::coordinator)) {
-        if (reconcile::serves(pod) && !pod.ip.empty()) {
+        if (reconcile::has_ready_server(pod) && !pod.ip.empty()) {
             found.servers.push_back({pod.ip, resources::kClientPort});
         }
     }

@@ -226,9 +226,15 @@ std::string joining_line(const EnsembleInput& input, const Node& node) {
 
 }  // namespace
 
+bool member_serves(const EnsembleInput& input, const PodView& pod) {
+    return serves(pod) ||
+           (has_ready_server(pod) &&
+            std::ranges::count(input.reports, pod.node_id, &MemberReport::node_id) > 0);
+}
+
 std::string bootstrapped_at(const EnsembleInput& input) {
     const std::string& known = input.ensemble.status.bootstrapped_at;
-    return known.empty() && std::ranges::any_of(input.pods, serves)
+    return known.empty() && std::ranges::any_of(input.pods, has_ready_server)
                ? to_iso8601(input.environment.now)
                : known;
 }
@@ -319,7 +325,7 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
             claim != input.known.claims.end() && !claim->second.data_since.empty();
         const PodView* pod = find_pod(input.pods, node.name());
         node.data_since = is_marked                        ? claim->second.data_since
-                          : pod != nullptr && serves(*pod) ? bootstrapped_at(input)
+                          : pod != nullptr && has_ready_server(*pod) ? bootstrapped_at(input)
                                                            : "";
         node.data_members = is_marked && !members.are_known() && !claim->second.members.empty()
                                 ? claim->second.members

@@ -7,6 +7,10 @@
 
 namespace millrace::kube_operator::reconcile {
 
+// Whether the member takes part in the ensemble, even if a sidecar keeps its pod unready. A lost
+// machine does not change the status of such a pod, so the member has to answer too.
+bool member_serves(const EnsembleInput& input, const PodView& pod);
+
 // When the first member served; empty: none ever did. It counts from the moment that one is seen to serve, whatever becomes of the status.
 std::string bootstrapped_at(const EnsembleInput& input);
 // Whether one did here, or in an earlier ensemble whose claims are there.

@@ -44,7 +44,7 @@ std::string endpoint(const EnsembleInput& input, std::span<const Node> nodes) {
 std::int64_t count_serving(const EnsembleInput& input, std::span<const Node> nodes) {
     return std::ranges::count_if(nodes, [&](const Node& node) {
         const PodView* pod = find_pod(input.pods, node.name());
-        return pod != nullptr && serves(*pod);
+        return pod != nullptr && member_serves(input, *pod);
     });
 }
 

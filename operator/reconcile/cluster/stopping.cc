@@ -76,10 +76,6 @@ std::string stop_refusal(const ClusterInput& input) {
                : "";
 }
 
-bool has_ready_server(const PodView& pod) {
-    return !pod.deleting && (pod.ready || !pod.sidecar_problem.empty());
-}
-
 // The controller stops last, so that no other is elected. Brokers that are down may be behind, and
 // are left out.
 NodeIds choose_start_order(const ClusterInput& input) {

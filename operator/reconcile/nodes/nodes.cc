@@ -52,6 +52,10 @@ bool serves(const PodView& pod) {
     return pod.ready && !pod.deleting;
 }
 
+bool has_ready_server(const PodView& pod) {
+    return !pod.deleting && (pod.ready || !pod.sidecar_problem.empty());
+}
+
 bool are_same(const std::vector<PodView>& before, const std::vector<PodView>& after) {
     const auto state = [](const PodView& pod) {
         return std::tie(pod.uid, pod.restarts, pod.ready, pod.deleting);

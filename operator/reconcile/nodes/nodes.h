@@ -15,6 +15,8 @@ std::string choose_image(const std::string& wanted, const std::string& in_use,
 
 // A pod that serves and is not going away.
 bool serves(const PodView& pod);
+// The same, but whatever the state of its sidecars is.
+bool has_ready_server(const PodView& pod);
 
 // Whether no pod has come, gone, been restarted or changed its readiness between two looks.
 bool are_same(const std::vector<PodView>& before, const std::vector<PodView>& after);

@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "tests/unit/operator/reconcile/cluster.h"
+#include "tests/unit/operator/reconcile/ensemble.h"
 
 namespace millrace::kube_operator::reconcile::sidecars_test {
 
@@ -39,6 +40,26 @@ TEST_CASE(
     const ClusterPlan plan = plan_cluster(input);
     REQUIRE(api::find_condition(plan.status.conditions, "EvictionsHeld") != nullptr);
     REQUIRE(std::get<ApplyObject>(plan.actions.front()).json.contains("IfHealthyBudget"));
+}
+
+TEST_CASE("Failing sidecars leave an ensemble its quorum, for as long as its members answer") {
+    EnsembleInput input = ensemble_fixture::settled(ensemble_fixture::fresh(3), 2);
+    for (PodView& pod : input.pods) {
+        pod.ready = false;
+        pod.sidecar_problem = "container agent is not ready";
+    }
+    const EnsemblePlan plan = plan_ensemble(input);
+    REQUIRE(ensemble_fixture::told(plan, "Available").status == "True");
+    REQUIRE(ensemble_fixture::told(plan, "Ready").status == "False");
+    REQUIRE(plan.status.leader == ensemble_fixture::pod_of(2));
+
+    // Brokers may store their data in it, so an empty disk must not begin another tree.
+    input.ensemble.status.bootstrapped_at.clear();
+    input.known.claims.clear();
+    REQUIRE(!ensemble_fixture::may_begin(input));
+
+    input.reports.clear();
+    REQUIRE(ensemble_fixture::told(plan_ensemble(input), "Available").reason == "NoQuorum");
 }
 
 }  // namespace millrace::kube_operator::reconcile::sidecars_test
