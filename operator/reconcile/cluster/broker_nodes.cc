@@ -63,7 +63,7 @@ Node wanted_node(const ClusterInput& input, const api::BrokerPool& pool, std::in
     node.cluster = cluster.metadata.name;
     node.pool = pool.metadata.name;
     node.owner = {"BrokerPool", pool.metadata.name, pool.metadata.uid};
-    node.image = choose_image(cluster.spec.image, cluster.status.image, input.environment);
+    node.image = broker_image(input);
     node.storage = pool.spec.storage;
     node.claim_generation = claim_generation(node, input.pods, input.nodes, input.known);
     give_existing_claims(pool.spec.take_over, input.known, node);

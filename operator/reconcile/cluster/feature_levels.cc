@@ -4,6 +4,7 @@
 
 #include "lib/kafka/protocol_levels.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/stop_state.h"
 #include "operator/reconcile/nodes/nodes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -114,14 +115,22 @@ void plan_features(const ClusterInput& input, ClusterPlan& plan) {
                       input.environment.now);
 }
 
+std::string broker_image(const ClusterInput& input) {
+    const api::KafkaCluster& cluster = input.cluster;
+    const bool keeps_image = is_out_of_service(cluster.status.conditions) &&
+                             cluster.spec.features == api::kFeaturesNone &&
+                             cluster.status.features != api::FeaturesStatus();
+    return choose_image(keeps_image ? "" : cluster.spec.image, cluster.status.image,
+                        input.environment);
+}
+
 bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan) {
     // An unanswered raise may have taken effect, although the status does not show it.
     const auto* changing = api::find_condition(plan.status.conditions, kChangingFeatures);
     const bool awaits_answer = changing != nullptr && changing->reason == kFeaturesWaiting;
     // Brokers with a backup refuse the lowering, so a rollout that keeps the image comes first.
     const api::KafkaCluster& cluster = input.cluster;
-    const std::string image =
-        choose_image(cluster.spec.image, cluster.status.image, input.environment);
+    const std::string image = broker_image(input);
     const bool ends_backup =
         plan.status.features.levels.has(kafka::Feature::backup) &&
         std::ranges::all_of(input.pods, [&](const auto& pod) { return pod.origin.image == image; });

@@ -1,6 +1,7 @@
 // Brings the feature levels of a cluster to what spec.features says.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "operator/reconcile/model/plan.h"
@@ -16,6 +17,10 @@ bool starts_with_features(const api::KafkaCluster& cluster);
 
 // Sets status.features and the condition, and asks for the change if one is needed.
 void plan_features(const ClusterInput& input, ClusterPlan& plan);
+
+// The image for the pods of the brokers. A stopped cluster whose levels are still to be lowered
+// starts with the image that it has had, and gets the wanted one by a roll.
+std::string broker_image(const ClusterInput& input);
 
 // Whether a roll has to wait, because its image might be one that cannot run on raised levels.
 bool awaits_lowering(const ClusterInput& input, const ClusterPlan& plan);

@@ -559,7 +559,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
         return plan;
     }
     plan.status.observed_generation = cluster.metadata.generation;
-    plan.status.image = choose_image(cluster.spec.image, cluster.status.image, input.environment);
+    plan.status.image = broker_image(input);
     mark_paused(plan.status.conditions, cluster.spec.paused, cluster.metadata.generation,
                 input.environment.now);
     stamp_or_withdraw(plan.status.conditions, kReplacingCaKey, input.known.key_replacement,

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "lib/base/collections.h"
+#include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/cluster/members.h"
 #include "operator/reconcile/model/conditions.h"
@@ -61,7 +62,7 @@ std::string stop_pod(const PodView& pod, WallTime now, std::vector<Action>& acti
                            : " to shut down");
 }
 
-std::string stop_refusal(const ClusterInput& input) {
+std::string stop_refusal(const ClusterInput& input, const ClusterPlan& plan) {
     for (const api::BrokerPool& pool : input.pools) {
         if (pool.spec.storage.type == "Ephemeral" &&
             find_by(input.pods, pool.metadata.name, &PodView::pool) != nullptr) {
@@ -70,6 +71,14 @@ std::string stop_refusal(const ClusterInput& input) {
                 "remove spec.stopped",
                 pool.metadata.name);
         }
+    }
+    // The start would give all brokers the new image, which may not run on raised levels.
+    const auto is_outdated = [&plan](const PodView& pod) {
+        return pod.origin.image != plan.status.image;
+    };
+    if (!is_out_of_service(plan.status.conditions) && awaits_lowering(input, plan) &&
+        std::ranges::any_of(input.pods, is_outdated)) {
+        return "the cluster stops when its feature levels are lowered for the new image";
     }
     return is_restoring(input.cluster.status.restore)
                ? "the cluster stops when its restore has ended"
@@ -223,7 +232,7 @@ bool plan_stop(const ClusterInput& input, ClusterPlan& plan) {
         }
         return false;
     }
-    if (const std::string refusal = stop_refusal(input); !refusal.empty()) {
+    if (const std::string refusal = stop_refusal(input, plan); !refusal.empty()) {
         stamp(status.conditions, condition(kStopped, false, "StopRefused", refusal),
               status.observed_generation, input.environment.now);
         return false;

@@ -114,6 +114,31 @@ TEST_CASE_METHOD(Brokers, "A broker that does not start holds up the others only
     }
 }
 
+TEST_CASE_METHOD(Brokers, "A stop gives no broker another image before the levels are lowered") {
+    const api::FeaturesStatus raised{kafka::FeatureLevels::highest()};
+    input.cluster.status.features = raised;
+    for (BrokerReport& report : input.reports) {
+        report.features = raised;
+    }
+    const std::string image = input.cluster.status.image;
+    const auto go_back = [this] {
+        input.cluster.spec.features = "None";
+        input.cluster.spec.image = "millrace:earlier";
+    };
+    SECTION("the rollout waits already") {
+        go_back();
+        REQUIRE(pass().empty());
+        REQUIRE(reason("Stopped") == "StopRefused");
+    }
+    SECTION("the image is changed while the cluster is stopped") {
+        stop_and_start();
+        go_back();
+        REQUIRE(pass() == Names{"+demo-brokers-1"});
+        REQUIRE(input.cluster.status.image == image);
+        REQUIRE(broker_image(input) == image);
+    }
+}
+
 TEST_CASE_METHOD(Brokers, "A stop can be taken back half-way") {
     REQUIRE(pass().empty());
     pass();
