@@ -69,7 +69,8 @@ void add_connected_clusters(const Caches& caches, EnsembleInput& input) {
         }
         const Result<api::KafkaCluster> cluster = read_resource<api::KafkaCluster>(object);
         if (cluster && reconcile::connects_to(*cluster, input.ensemble.metadata) &&
-            !caches.pods(kube::name_of(*object), resources::Role::broker).empty()) {
+            (!cluster->spec.stopped ||
+             !caches.pods(kube::name_of(*object), resources::Role::broker).empty())) {
             input.users.running_cluster = kube::name_of(*object).to_string();
         }
     }
