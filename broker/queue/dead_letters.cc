@@ -11,8 +11,6 @@ namespace millrace::broker::queue {
 namespace {
 
 // Only a batch with a single letter is larger.
-constexpr std::size_t kLetterBatchBytes = 1 << 20;
-
 // Is shown what the log holds in ascending order, and makes letters until the batch is full.
 class LetterBatch {
  public:
@@ -99,7 +97,7 @@ class LetterBatch {
             letter.headers.push_back({"millrace.dlq.copy.omitted", as_bytes(omission)});
         }
         const std::size_t size = x_builder.size() + kafka::record_size_max(letter);
-        if (!x_builder.empty() && size > std::min(x_rules.batch_bytes_max, kLetterBatchBytes)) {
+        if (!x_builder.empty() && size > std::min(x_rules.batch_bytes_max, x_rules.shared_bytes_max)) {
             x_is_full = true;
             return true;
         }
@@ -139,6 +137,14 @@ class LetterBatch {
 };
 
 }  // namespace
+
+bool LetterRules::shrink_below(const Letters& refused) {
+    if (refused.batch.size() > batch_bytes_max) {
+        return false;
+    }
+    (refused.count > 1 ? shared_bytes_max : batch_bytes_max) = refused.batch.size() / 2;
+    return true;
+}
 
 Letters make_letters(const DeadRecords& records, BytesView stored, std::int64_t stored_end,
                      const LetterRules& rules) {

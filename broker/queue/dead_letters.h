@@ -27,17 +27,22 @@ struct LetterOrder {
     std::function<void(std::optional<std::int64_t>)> done;
 };
 
-struct LetterRules {
-    bool copies_records = false;
-    std::size_t batch_bytes_max = 0;  // that the dead-letter topic accepts
-    std::int64_t timestamp = 0;
-};
-
 struct Letters {
     Bytes batch;  // empty if all offsets were those of transaction markers
     std::int32_t count = 0;
     std::int32_t without_copy = 0;  // letters that should have had a key and a value
     std::int64_t end_offset = 0;    // the dead records below it are dealt with
+};
+
+struct LetterRules {
+    bool copies_records = false;
+    std::size_t batch_bytes_max = 0;  // that the dead-letter topic accepts
+    std::int64_t timestamp = 0;
+    std::size_t shared_bytes_max = 1 << 20;  // of a batch with more than one letter
+
+    // Lowers a limit after the leader has refused a batch as too large. Only the refusal of a single
+    // letter can cost a letter its copy. Returns false if no smaller batch can be made.
+    bool shrink_below(const Letters& refused);
 };
 
 // Makes one batch for the first dead records, and deals with at least one. `stored` has the whole

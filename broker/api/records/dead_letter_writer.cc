@@ -283,9 +283,8 @@ void DeadLetterWriter::take_response(Job& job, const Result<kafka::ProduceRespon
     ++counts.failed_requests;
     const bool is_too_large =
         error == ErrorCode::message_too_large || error == ErrorCode::record_list_too_large;
-    if (is_too_large && letters.batch.size() <= job.rules.batch_bytes_max) {
-        // The leader has a lower limit than this broker, or compresses the batch differently.
-        job.rules.batch_bytes_max = letters.batch.size() / 2;
+    // The leader may have a lower limit than this broker, or compress the batch differently.
+    if (is_too_large && job.rules.shrink_below(letters)) {
         read(job);
     } else if (error == ErrorCode::topic_authorization_failed) {
         give_up(job, "the principal of the brokers needs Write on that topic");

@@ -71,12 +71,31 @@ TEST_CASE("A transaction marker gets no dead letter") {
     REQUIRE((none.batch.empty() && none.count == 0 && none.end_offset == 8));
 }
 
-TEST_CASE("A large dead letter goes alone, and is compressed before it loses its copy") {
+std::string noise_of(std::size_t size) {
     Random random(1);
     std::string noise;
-    while (noise.size() < 3000) {
+    while (noise.size() < size) {
         noise += static_cast<char>(random.below(256));
     }
+    return noise;
+}
+
+TEST_CASE("Dead letters that were refused together keep their copies until one is refused alone") {
+    const Bytes stored = batch_of({{0, noise_of(5000)}, {1, noise_of(4000)}});
+    LetterRules rules{true, 10'000};
+    std::vector<std::pair<int, int>> made;
+    Letters letters;
+    do {
+        letters = make_letters(dead({{0, 2}}), stored, 2, rules);
+        made.emplace_back(letters.count, letters.without_copy);
+    } while (letters.without_copy == 0 && rules.shrink_below(letters));
+    REQUIRE(made.size() == 3);
+    REQUIRE(made[0] == std::pair(2, 0));
+    REQUIRE(made[1] == std::pair(1, 0));
+}
+
+TEST_CASE("A large dead letter goes alone, and is compressed before it loses its copy") {
+    const std::string noise = noise_of(3000);
     const std::string plain(3000, 'x');
     const Bytes stored = batch_of({{0, "a"}, {1, plain}, {2, noise}, {3, "d"}});
     std::vector<std::string> batches;
