@@ -65,6 +65,9 @@ std::vector<std::string> topic_warnings(const ClusterState& state, const std::st
     if (topic.takes_dead_letters) {
         warnings.emplace_back(
             "This is a dead-letter topic. Without it, the share groups that write to it stall at their failed records.");
+    } else if (!topic.cleanup_policy) {
+        warnings.emplace_back(
+            "The topic's settings are not known, so it may be a dead-letter topic of share groups.");
     }
     if (const auto link = state.links.link_of(name)) {
         warnings.push_back(fmt::format(

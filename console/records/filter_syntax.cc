@@ -180,6 +180,10 @@ class FilterParser {
                                                       sign->contains('>')};
         // A word without quotes is a number, true, false or null if it can be one.
         const auto scalar = read_ordered_json(next_word(kEndsWord));
+        if (filter.root >= Root::partition && !(scalar && scalar->is_number())) {
+            return expected(filter.root == Root::timestamp ? "milliseconds since 1970"
+                                                           : "a number without quotes");
+        }
         filter.literal.kind = OrderedJson::Kind::string;
         filter.literal.text = TRY(word_or_quoted(kEndsWord, "a value"));
         if (scalar && !scalar->is_array() && !scalar->is_object()) {

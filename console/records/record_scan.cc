@@ -139,11 +139,25 @@ std::vector<kafka::FetchRequest::Topic::Partition> RecordScan::wanted(std::int32
 }
 
 void RecordScan::abandon(std::int32_t partition, const std::string& why) {
-    if (Lane* const lane = find(partition)) {
-        lane->is_done = true;
-        x_warnings.push_back(
-            fmt::format("Records of partition {} are missing. {}", partition, why));
+    Lane* const lane = find(partition);
+    if (lane == nullptr) {
+        return;
     }
+    lane->is_done = true;
+    x_warnings.push_back(fmt::format("Records of partition {} are missing. {}", partition, why));
+    if (!is_backward() || x_options.exported == ScanOptions::Export::none) {
+        return;
+    }
+    // The next page reads the unfinished window again, and a file must not have its records twice.
+    std::erase_if(x_page, [&](const auto& entry) {
+        const bool is_unfinished =
+            std::get<1>(entry.first) == partition && std::get<2>(entry.first) < lane->stop;
+        if (is_unfinished) {
+            x_exported_bytes -= exported_size(*entry.second);
+            x_problems.erase(entry.first);
+        }
+        return is_unfinished;
+    });
 }
 
 void RecordScan::take_nothing(std::int32_t partition) {

@@ -127,6 +127,8 @@ TEST_CASE("A wrong filter is refused with its place") {
                                                           {"key = \"a\\", "closing quote"},
                                                           {"key = \u201ca\u201d", "straight quote"},
                                                           {"(key exists", "')'"},
+{"timestamp > 2020-01-01", "milliseconds"},
+{"offset > \"9\"", "a number"},
                                                           {"key[-1] exists", "an index"},
                                                           {std::string(999, '('), "more than 32"},
                                                           {std::string(1001, 'a'), "1000 bytes"}}) {
@@ -210,6 +212,23 @@ TEST_CASE("A scan that waits for schemas shows or counts each record once") {
                           values);
     REQUIRE(reading.offsets == std::vector<std::int64_t>{10, 12, 13, 14, 16, 17, 18});
     REQUIRE(reading.unexamined == 5);
+}
+
+TEST_CASE("A backward export that is interrupted leaves its unfinished window to the next page") {
+    const auto batch_at = [](std::int64_t offset) {
+        kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset)});
+        builder.add({.offset = offset, .value = as_bytes("v")});
+        return builder.build();
+    };
+    RecordScan scan({.limit = 100, .exported = ScanOptions::Export::jsonl}, {{0, 1, 0, 10}});
+    REQUIRE(scan.take(0, batch_at(9)));
+    REQUIRE(scan.take(0, batch_at(scan.wanted(1).at(0).fetch_offset)));
+    scan.abandon(0, "The leader has changed.");
+    json page;
+    Call call({}, [&page](const std::string& body) { page = json::parse(body); });
+    scan.answer(call);
+    REQUIRE(page["earlier"] == "9");
+    REQUIRE(page["records"].size() == 1);
 }
 
 TEST_CASE("A page says that retention has overtaken its cursor") {

@@ -55,6 +55,8 @@ TEST_CASE("A topic is deleted only with its name and the ID of its preview") {
 
 TEST_CASE("A preview warns of the deletion of a dead-letter topic") {
     ClusterState state = read_topic();
+    REQUIRE_THAT(outcome(plan_topic_deletion(state, {.topic = "_schemas"})),
+                 Contains("may be a dead-letter topic"));
     kafka::DescribeConfigsResponse described;
     described.results.push_back(
         {.resource_type = 2,
