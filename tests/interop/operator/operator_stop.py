@@ -44,7 +44,7 @@ class Stop:
         self.order = []
 
     def run(self):
-        for step in (self.stop, self.while_stopped, self.start, self.add_sidecar, self.ensemble_alone):
+        for step in (self.stop, self.while_stopped, self.start, self.add_sidecar, self.ensemble_alone, self.connected_cluster):
             step()
             print("ok:", step.__name__, flush=True)
 
@@ -130,6 +130,13 @@ class Stop:
         self.api.patch(ENSEMBLES, "zoo", stopped=False)
         wait_reason(self.api, ENSEMBLES, "zoo", "Serving")
         assert "payload" in output_of(*shell, "get", "/kept")
+
+    def connected_cluster(self):
+        """It has no pod yet, and may need the coordinators before it gets one."""
+        self.api.create("KafkaCluster", "guest", coordinator={"connect": "zoo-client.default.svc:2181"})
+        wait(lambda: self.api.status(CLUSTERS, "guest").get("conditions"), "the operator has seen the cluster")
+        self.api.patch(ENSEMBLES, "zoo", stopped=True)
+        wait(lambda: "ClustersRunning" in str(self.api.status(ENSEMBLES, "zoo")), "the ensemble keeps running")
 
 
 if __name__ == "__main__":
