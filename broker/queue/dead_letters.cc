@@ -97,7 +97,8 @@ class LetterBatch {
             letter.headers.push_back({"millrace.dlq.copy.omitted", as_bytes(omission)});
         }
         const std::size_t size = x_builder.size() + kafka::record_size_max(letter);
-        if (!x_builder.empty() && size > std::min(x_rules.batch_bytes_max, x_rules.shared_bytes_max)) {
+        if (!x_builder.empty() &&
+            size > std::min(x_rules.batch_bytes_max, x_rules.shared_bytes_max)) {
             x_is_full = true;
             return true;
         }

@@ -227,9 +227,8 @@ std::string joining_line(const EnsembleInput& input, const Node& node) {
 }  // namespace
 
 bool member_serves(const EnsembleInput& input, const PodView& pod) {
-    return serves(pod) ||
-           (has_ready_server(pod) &&
-            std::ranges::count(input.reports, pod.node_id, &MemberReport::node_id) > 0);
+    return serves(pod) || (has_ready_server(pod) && std::ranges::count(input.reports, pod.node_id,
+                                                                       &MemberReport::node_id) > 0);
 }
 
 std::string bootstrapped_at(const EnsembleInput& input) {
@@ -324,9 +323,9 @@ std::vector<Node> wanted_members(const EnsembleInput& input) {
         const bool is_marked =
             claim != input.known.claims.end() && !claim->second.data_since.empty();
         const PodView* pod = find_pod(input.pods, node.name());
-        node.data_since = is_marked                        ? claim->second.data_since
+        node.data_since = is_marked                                  ? claim->second.data_since
                           : pod != nullptr && has_ready_server(*pod) ? bootstrapped_at(input)
-                                                           : "";
+                                                                     : "";
         node.data_members = is_marked && !members.are_known() && !claim->second.members.empty()
                                 ? claim->second.members
                                 : fmt::format("{}", fmt::join(voters_known(members), ","));

@@ -120,18 +120,18 @@ TEST_CASE("A filter does not guess about a value whose fields it cannot read") {
 }
 
 TEST_CASE("A wrong filter is refused with its place") {
-    for (const auto& [text, message] :
-         std::vector<std::pair<std::string, std::string>>{{"total > 1", "timestamp at 'total > 1'"},
-                                                          {"value.a =", "a value at the end"},
-                                                          {"key = a b", "the end at 'b'"},
-                                                          {"key = \"a\\", "closing quote"},
-                                                          {"key = \u201ca\u201d", "straight quote"},
-                                                          {"(key exists", "')'"},
-{"timestamp > 2020-01-01", "milliseconds"},
-{"offset > \"9\"", "a number"},
-                                                          {"key[-1] exists", "an index"},
-                                                          {std::string(999, '('), "more than 32"},
-                                                          {std::string(1001, 'a'), "1000 bytes"}}) {
+    for (const auto& [text, message] : std::vector<std::pair<std::string, std::string>>{
+             {"total > 1", "timestamp at 'total > 1'"},
+             {"value.a =", "a value at the end"},
+             {"key = a b", "the end at 'b'"},
+             {"key = \"a\\", "closing quote"},
+             {"key = \u201ca\u201d", "straight quote"},
+             {"(key exists", "')'"},
+             {"timestamp > 2020-01-01", "milliseconds"},
+             {"offset > \"9\"", "a number"},
+             {"key[-1] exists", "an index"},
+             {std::string(999, '('), "more than 32"},
+             {std::string(1001, 'a'), "1000 bytes"}}) {
         const auto filter = parse_field_filter(text);
         REQUIRE_THAT(filter ? "" : filter.error().message, Contains(message));
     }

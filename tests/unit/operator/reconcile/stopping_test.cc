@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/state_owner.h"
 #include "operator/reconcile/cluster/stopping.h"
 #include "tests/unit/operator/reconcile/cluster.h"
