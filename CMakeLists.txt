@@ -9,10 +9,12 @@ include(modules)
 option(MILLRACE_TESTS "Build the tests too; they need the packages of section [test] in scripts/packages.txt" ON)
 millrace_precompiled_owner(precompiled_code cmake/precompiled.h)
 millrace_precompiled_owner(precompiled_json cmake/precompiled_json.h)
+millrace_precompiled_owner(precompiled_protocols cmake/precompiled_protocols.h AFTER lib_kafka_schemas lib_zk_schemas)
 set(MILLRACE_PRECOMPILED precompiled_code)
 
 # Lowest layer first: a module may link only what stands above it in this list.
 add_subdirectory(lib)
+set(MILLRACE_PRECOMPILED precompiled_protocols)
 add_subdirectory(coordinator)
 add_subdirectory(broker)
 add_subdirectory(operator)

@@ -19,7 +19,7 @@ function(millrace_module)
   add_library(${target} STATIC ${ARG_ALONE})
   millrace_sources(${target} ${sources})
   target_link_libraries(${target} PUBLIC millrace_flags fmt::fmt ${ARG_LINK} PRIVATE ${ARG_PRIVATE_LINK} ${MILLRACE_OPTIMISATION})
-  if("nlohmann_json::nlohmann_json" IN_LIST ARG_PRIVATE_LINK)
+  if("nlohmann_json::nlohmann_json" IN_LIST ARG_PRIVATE_LINK AND MILLRACE_PRECOMPILED STREQUAL "precompiled_code")
     set(MILLRACE_PRECOMPILED precompiled_json)
   endif()
   millrace_precompiled(${target})
@@ -90,8 +90,9 @@ endfunction()
 
 # millrace_precompiled_owner(NAME HEADER): parses HEADER once for every target of one kind. Beside the result lies the checksum of
 # the header's text, which is what the compiler cache compares: the result itself holds the paths of this checkout, and is never cached.
+# AFTER names the targets that generate files which HEADER includes.
 function(millrace_precompiled_owner name header)
-  cmake_parse_arguments(ARG "" "" "LINK" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "LINK;AFTER" ${ARGN})
   file(WRITE ${CMAKE_BINARY_DIR}/${name}.cc "")
   add_library(${name} STATIC ${CMAKE_BINARY_DIR}/${name}.cc)
   target_link_libraries(${name} PUBLIC millrace_flags fmt::fmt ${ARG_LINK})
@@ -102,10 +103,14 @@ function(millrace_precompiled_owner name header)
   set(sum ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum)
   add_custom_command(OUTPUT ${sum}
     COMMAND ${CMAKE_CXX_COMPILER} ${MILLRACE_TARGET_OPTIONS} -std=c++23 -E -P -x c++-header -I ${CMAKE_SOURCE_DIR}
+            -I ${CMAKE_BINARY_DIR}/generated
             -MD -MF ${sum}.d -MT ${sum} -o ${sum}.text ${CMAKE_SOURCE_DIR}/${header}
     COMMAND sh -c "md5sum <${sum}.text >${sum}"
     DEPENDS ${CMAKE_SOURCE_DIR}/${header} DEPFILE ${sum}.d VERBATIM)
   add_custom_target(${name}_sum DEPENDS ${sum})
+  if(ARG_AFTER)
+    add_dependencies(${name}_sum ${ARG_AFTER})
+  endif()
   add_dependencies(${name} ${name}_sum)
 endfunction()
 

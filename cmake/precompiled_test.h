@@ -4,4 +4,4 @@
 // CHECK is the project's own (lib/base/check.h); tests say REQUIRE.
 #undef CHECK
 
-#include "cmake/precompiled_json.h"
+#include "cmake/precompiled_protocols.h"

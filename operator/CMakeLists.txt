@@ -1,9 +1,6 @@
 # The operator mostly waits for the API server.
 set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
 
-# Most files here read or write JSON.
-set(MILLRACE_PRECOMPILED precompiled_json)
-
 # Lowest layer first.
 add_subdirectory(api)
 add_subdirectory(resources)

@@ -1,6 +1,7 @@
 set(MILLRACE_UNITY_FILES 32)  # files of tests are larger
 find_package(Catch2 2.13 REQUIRED)
-millrace_precompiled_owner(precompiled_test cmake/precompiled_test.h LINK Catch2::Catch2 millrace_unoptimised)
+millrace_precompiled_owner(precompiled_test cmake/precompiled_test.h LINK Catch2::Catch2 millrace_unoptimised
+                           AFTER lib_kafka_schemas lib_zk_schemas)
 
 add_test(NAME tidy/rules COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
 add_test(NAME tidy/tree COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)

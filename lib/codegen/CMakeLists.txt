@@ -35,6 +35,8 @@ function(millrace_schemas)
     DEPENDS millrace_codegen ${ARG_UNPARSED_ARGUMENTS}
     COMMENT "Generating codecs of ${path}"
     VERBATIM)
+  add_custom_target(${target}_schemas DEPENDS ${headers})
+  add_dependencies(${target} ${target}_schemas)
   target_sources(${target} PRIVATE ${headers})
   millrace_sources(${target} ${sources})
   add_library(${target}_samples STATIC EXCLUDE_FROM_ALL ${out}/${path}/samples.h)
