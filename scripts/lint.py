@@ -140,6 +140,7 @@ def clang_tidy(checkout: Checkout) -> bool:
         path = checkout.root / name
         # A header is checked with the flags of its own source file, or else with those of a neighbor.
         candidates = [path.with_suffix(".cc"), *(sorted(path.parent.glob("*.cc")) if name.endswith(".h") else [])]
+        candidates.append(checkout.build / f"CMakeFiles/{path.stem}.dir/cmake_pch.hxx.cxx")  # if it is precompiled
         run = next((known[file] for file in candidates if file in known), None)
         if run is None:
             print(f"{name}: the build in {checkout.build} does not compile this file; run `make test` to configure it")

@@ -1,9 +1,9 @@
 #include "registry/server/examiner.h"
 
-#include <atomic>
 #include <memory>
 
 #include "lib/base/check.h"
+#include "lib/runtime/locks.h"
 
 namespace millrace::registry {
 
@@ -23,7 +23,7 @@ runtime::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
         co_return fail(Errc::timed_out, "other schemas are still being parsed");
     }
     ++x_running;
-    const auto is_late = std::make_shared<std::atomic<bool>>(false);
+    const auto is_late = std::make_shared<runtime::Atomic<bool>>(false);
     const runtime::TimerId timer = x_loop.run_at(deadline, [is_late] { *is_late = true; });
     auto found = co_await runtime::Answer<Findings>([&](const auto& then) {
         auto task = [this, then, is_late, work = std::move(work)] {

@@ -26,7 +26,7 @@ HEAVY_HEADERS = re.compile(r"#include <(nlohmann/json\.hpp|httplib\.h|spdlog/|CL
 # (rule, pattern, where it is allowed, what to do instead)
 BANNED = [
     ("threads", re.compile(r"#include <(thread|mutex|atomic|condition_variable|future|shared_mutex)>"),
-     ("lib/runtime/", "lib/http/", "lib/metrics/", "lib/base/log.cc", "tests/"), "reach it through lib/runtime"),
+     ("lib/runtime/", "lib/http/", "lib/metrics/", "lib/base/log.cc", "tests/", "cmake/precompiled"), "reach it through lib/runtime"),
     ("clock", re.compile(r"_clock::now\(\)|\bclock_gettime\(|\bgettimeofday\("), ("lib/runtime/", "lib/http/", "tests/"),
      "take the time from the loop"),
     ("randomness", re.compile(r"\b(s?rand)\(|std::random_device"), ("lib/runtime/",), "use the loop's Random"),
