@@ -13,6 +13,10 @@ case $client in
   kafkajs) install=(npm install --silent --no-audit --no-fund --prefix "$folder" kafkajs@2.2.4); modules=/node_modules ;;
   *) echo "client_packages.sh: no client named $client" >&2; exit 2 ;;
 esac
+# Tests that run at the same time may ask for the same client.
+mkdir -p "${folder%/*}"
+exec 9>"$folder.lock"
+flock 9
 if [ ! -e "$folder/.complete" ]; then
   rm -rf "$folder"
   mkdir -p "$folder"

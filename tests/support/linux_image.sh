@@ -7,6 +7,10 @@ set -euo pipefail
 meta=${1:?usage: linux_image.sh PACKAGE}
 folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/kernels/$meta
 parts=('./boot/vmlinuz-*' '*/kernel/'{crypto,arch,lib,fs,net} '*/kernel/drivers/'{virtio,'net/virtio_net.*','net/net_failover.*'})
+# Tests that run at the same time may ask for the same kernel.
+mkdir -p "${folder%/*}"
+exec 9>"$folder.lock"
+flock 9
 if ! grep -qsxF "${parts[*]}" "$folder/.complete"; then
   rm -rf "$folder"
   mkdir -p "$folder"
