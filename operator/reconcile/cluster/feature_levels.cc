@@ -117,9 +117,10 @@ void plan_features(const ClusterInput& input, ClusterPlan& plan) {
 
 std::string broker_image(const ClusterInput& input) {
     const api::KafkaCluster& cluster = input.cluster;
-    const bool keeps_image = is_out_of_service(cluster.status.conditions) &&
-                             cluster.spec.features == api::kFeaturesNone &&
+    const bool is_to_lower = cluster.spec.features == api::kFeaturesNone &&
                              cluster.status.features != api::FeaturesStatus();
+    const bool keeps_image =
+        is_out_of_service(cluster.status.conditions) && (cluster.spec.stopped || is_to_lower);
     return choose_image(keeps_image ? "" : cluster.spec.image, cluster.status.image,
                         input.environment);
 }

@@ -133,6 +133,10 @@ TEST_CASE_METHOD(Brokers, "A stop gives no broker another image before the level
     }
     SECTION("the image is changed while the cluster is stopped") {
         stop_and_start();
+        input.cluster.spec.stopped = true;
+        input.cluster.spec.image = "millrace:earlier";
+        REQUIRE(pass().empty());
+        input.cluster.spec.stopped = false;
         go_back();
         REQUIRE(pass() == Names{"+demo-brokers-1"});
         REQUIRE(input.cluster.status.image == image);
