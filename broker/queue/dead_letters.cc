@@ -10,7 +10,6 @@
 namespace millrace::broker::queue {
 namespace {
 
-// Only a batch with a single letter is larger.
 // Is shown what the log holds in ascending order, and makes letters until the batch is full.
 class LetterBatch {
  public:
