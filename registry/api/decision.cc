@@ -47,9 +47,9 @@ Outcome dispatch(const Question& question) {
         case Route::version:
         case Route::version_text:
             // A reference has a number. The latest version decides what a producer writes.
-            return read_version(question, question.call.version == kLatestVersion
-                                              ? subject
-                                              : in_any_context(question, subject));
+            return question.call.version == kLatestVersion
+                       ? read_version(question, subject)
+                       : in_any_context(question, subject, read_version);
         case Route::referenced_by:
             return read_version(question, subject);
         case Route::config:
@@ -57,7 +57,7 @@ Outcome dispatch(const Question& question) {
         case Route::mode:
             return read_setting(question, KeyType::mode);
         case Route::look_up:
-            return look_up_schema(question, in_any_context(question, subject));
+            return in_any_context(question, subject, look_up_schema);
         case Route::test_compatibility:
             return test_compatibility(question, subject);
         case Route::add_version:

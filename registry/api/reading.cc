@@ -211,19 +211,24 @@ std::string version_json(std::string_view subject, const Version& version, std::
     return object.text("schema", text).json("deleted", version.is_deleted ? "true" : "").close();
 }
 
-std::string in_any_context(const Question& question, const std::string& subject) {
+Outcome in_any_context(const Question& question, const std::string& subject,
+                       Outcome (*route)(const Question&, const std::string&)) {
     const State& state = question.state;
-    if (question.call.names_context || context_of(subject) != kDefaultContext ||
+    const Call& call = question.call;
+    if (call.names_context || context_of(subject) != kDefaultContext ||
         state.versions(subject) != nullptr) {
-        return subject;
+        return route(question, subject);
     }
+    const std::int32_t number = call.version > 0 ? call.version : kLatestVersion;
     for (const auto& [context, ids] : state.contexts()) {
-        if (std::string there = qualified(context, subject);
-            find_subject(state, there, question.call.flag("deleted"))) {
-            return there;
+        if (const std::string there = qualified(context, subject);
+            find_version(state, there, number, call.flag("deleted"))) {
+            Decision decision = OR_REFUSE(route(question, there));
+            decision.is_fallback = true;
+            return decision;
         }
     }
-    return subject;
+    return route(question, subject);
 }
 
 Outcome list_contexts(const Question& question) {
@@ -284,9 +289,11 @@ Outcome read_by_id(const Question& question, const std::string& subject) {
         return refuse_schema();
     }
     const Route route = question.call.route;
-    return route == Route::schema || route == Route::schema_text
-               ? schema_reply(question, *identified, *use)
-               : list_uses(question, *identified);
+    Decision decision = OR_REFUSE(route == Route::schema || route == Route::schema_text
+                                      ? schema_reply(question, *identified, *use)
+                                      : list_uses(question, *identified));
+    decision.is_fallback = identified->context != context_of(subject);
+    return decision;
 }
 
 Outcome read_by_guid(const Question& question) {

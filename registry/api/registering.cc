@@ -174,6 +174,13 @@ Verdict add_comparisons(const Offer& offer, const Version* only, Examination& wo
     return {};
 }
 
+bool is_same_content(const Content& given, const Content& stored) {
+    return given.type == stored.type && given.text == stored.text &&
+           given.references == stored.references &&
+           is_same_metadata(given.metadata, stored.metadata) &&
+           are_same_rules(given.rules, stored.rules);
+}
+
 OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
     const State& state = offer.question.state;
     const std::string_view context = context_of(offer.subject);
@@ -185,8 +192,8 @@ OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
         if (known == nullptr) {
             return *id;
         }
-        if (const Content& stored = *known->content;
-            stored != value.content && stored != as_given) {
+        if (!is_same_content(value.content, *known->content) &&
+            !is_same_content(as_given, *known->content)) {
             return refuse(
                 Code::not_permitted,
                 fmt::format("The id {} has another schema, and cannot be overwritten", *id));

@@ -30,7 +30,8 @@ OrRefusal<const Versions*> find_subject(const State& state, const std::string& s
 std::string version_json(std::string_view subject, const Version& version, std::string_view text);
 // The subject of a request that names no context may be in any of them. Clients rely on that for
 // the references of a schema that they have found in another context.
-std::string in_any_context(const Question& question, const std::string& subject);
+Outcome in_any_context(const Question& question, const std::string& subject,
+                       Outcome (*route)(const Question&, const std::string&));
 
 // registering.cc
 Outcome look_up_schema(const Question& question, const std::string& subject);

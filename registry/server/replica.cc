@@ -123,7 +123,7 @@ runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
     }
     const std::pair seen(x_reader.leadership(), x_reader.position());
     Decision decision = CO_TRY(co_await evaluate(request, false));
-    if (decision.reply.status != 200) {
+    if (decision.reply.status != 200 || decision.is_fallback) {
         CO_TRY(co_await x_reader.catch_up(request.deadline));
         if (seen != std::pair(x_reader.leadership(), x_reader.position())) {
             co_return co_await evaluate(request, false);

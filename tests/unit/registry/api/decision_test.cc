@@ -151,6 +151,8 @@ TEST_CASE("Each client's spelling of metadata and rules finds the same version")
     REQUIRE(memory.append({Key{KeyType::schema, "old", 1}.to_string(),
                            R"({"id":7,"schema":"\"long\"")" + typed + "}"}));
     REQUIRE(add(memory, "old", R"("long")", by_java) == 7);
+    REQUIRE(memory.ask("PUT /mode/copy", R"({"mode":"IMPORT"})").status == 200);
+    REQUIRE(add(memory, "copy", R"("long")", typed + R"(,"id":7)") == 7);
 
     for (const char* const wrong :
          {R"(,"metadata":{"properties":{"k":[]}})", R"(,"metadata":{"tags":{"k":"PII"}})",
@@ -185,6 +187,14 @@ TEST_CASE("A client that names no context finds the references of a schema in an
                 .body.contains(R"("subject":":.team:orders")"));
     REQUIRE(number_of(memory.ask("GET /subjects/money/versions/1")) == 1);
     REQUIRE(number_of(memory.ask("POST /subjects/orders", order)) == 2);
+    REQUIRE(add(memory, ":.u:money", record_of("Money")) == 1);
+    REQUIRE(add(memory, ":.u:money", record_of("Money", kOptional)) == 2);
+    REQUIRE(memory.ask("GET /subjects/money/versions/2").body.contains(":.u:money"));
+
+    // A replica catches up before it gives such an answer.
+    const Call call = Call::read({.method = "GET", .path = "/subjects/money/versions/1"}).value();
+    Rights rights;
+    REQUIRE(decide({memory.state, call, rights}).is_fallback);
     for (const char* const line :
          {"GET /subjects/:.:money/versions/1", "GET /contexts/./subjects/money/versions/1",
           "GET /subjects/money/versions/latest", "DELETE /subjects/money/versions/1"}) {
