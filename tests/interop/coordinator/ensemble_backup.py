@@ -78,7 +78,10 @@ def from_copied_files(coordinator, checks):
         leader = ensemble.start()
         check_data("blank members get the data of a standalone server", ensemble, "/alone")
 
-        errors(leader, (CREATE, create("/kept")))
+        checks.equal("a node for the backup", errors(leader, (CREATE, create("/kept"))), [0, 0])
+        # The two followers are a quorum, so the answer may come before the leader's own write.
+        eventually(lambda: any(b"/kept" in log.read_bytes() for log in leader.data.glob("version-2/log.*")), ANSWER_SECONDS,
+                   what="the leader's log has the node")
         before = int(leader.tells("Zxid"), 16)
         ensemble.kill()
         backup = shutil.copytree(leader.data / "version-2", ensemble.folder / "backup", ignore=shutil.ignore_patterns("*Epoch"))
