@@ -123,11 +123,16 @@ runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
     }
     const std::pair seen(x_reader.leadership(), x_reader.position());
     Decision decision = CO_TRY(co_await evaluate(request, false));
-    if (decision.reply.status != 200 || decision.is_fallback) {
+    if (decision.reply.status != 200) {
         CO_TRY(co_await x_reader.catch_up(request.deadline));
-        if (seen != std::pair(x_reader.leadership(), x_reader.position())) {
-            co_return co_await evaluate(request, false);
-        }
+    } else if (decision.is_fallback) {
+        // Without brokers, consumers still get the schema that this replica has.
+        (void)co_await x_reader.catch_up(x_loop.now() + kCatchUpTime);
+    } else {
+        co_return decision;
+    }
+    if (seen != std::pair(x_reader.leadership(), x_reader.position())) {
+        co_return co_await evaluate(request, false);
     }
     co_return decision;
 }

@@ -59,6 +59,14 @@ def stopping_writer(rig):
     rig.checks.equal("a stopping writer sends a forwarded change on to the next one", answer.get("error_code"), 50004)
 
 
+def other_context_without_brokers(rig):
+    site, _ = rig.on_directory()
+    registry = Registry(rig.stack, rig.binaries, rig.folder, site.addresses)
+    registry.ask("POST /subjects/:.team:a/versions", {"schema": '"int"'})
+    site.brokers[0].stop()
+    rig.checks.equal("a schema of another context is served without brokers", registry.call("GET /schemas/ids/1?subject=a")[0], 200)
+
+
 def brokers_down(rig):
     site, _ = rig.on_directory(3)
     site.commit("readers", site.create("orders"), 0)
@@ -129,5 +137,5 @@ def standby(rig):
 
 
 if __name__ == "__main__":
-    parts = [hanging_writer, stopping_writer, brokers_down, no_transactions, keystores, web_pages, standby]
+    parts = [hanging_writer, stopping_writer, other_context_without_brokers, brokers_down, no_transactions, keystores, web_pages, standby]
     sys.exit(run_parts("registry_operation", parts, sys.argv[1], sys.argv[2:]))
