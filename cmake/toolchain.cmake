@@ -46,13 +46,14 @@ else()
 endif()
 
 # For code that waits for servers and for people, or that runs once at the start: it is optimized less, and compiles
-# faster. Its stack traces have the names of functions and no line numbers. Linked last, this overrides the flavour's options.
+# faster. It inlines little and uses LLVM's quick instruction selector. Its stack traces have the names of functions and no line
+# numbers. Linked last, this overrides the flavour's options.
 add_library(millrace_lightly_optimised INTERFACE)
 if(MILLRACE_FLAVOUR STREQUAL "release")
-  target_compile_options(millrace_lightly_optimised INTERFACE -O1 -g0 "SHELL:-mllvm -inline-threshold=5")
+  target_compile_options(millrace_lightly_optimised INTERFACE -O1 -g0 "SHELL:-mllvm -inline-threshold=5" "SHELL:-mllvm -fast-isel")
 endif()
 
-# For the modules of the servers, which report errors as values and contain no try block. They are compiled without the code that runs
+# For modules that report errors as values and contain no try block. They are compiled without the code that runs
 # destructors while an exception passes, which makes them smaller and quicker to compile. An exception from a library still reaches its
 # handler in main. -fignore-exceptions itself would not match the shared precompiled headers.
 add_library(millrace_without_unwinding INTERFACE)

@@ -1,5 +1,5 @@
 # The console answers a few requests a second.
-set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised millrace_without_unwinding)
 
 add_subdirectory(assets)
 millrace_module(

@@ -1,5 +1,5 @@
 # The operator mostly waits for the API server.
-set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised millrace_without_unwinding)
 
 # Lowest layer first.
 add_subdirectory(api)

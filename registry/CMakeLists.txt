@@ -1,4 +1,4 @@
-set(MILLRACE_OPTIMISATION millrace_lightly_optimised)
+set(MILLRACE_OPTIMISATION millrace_lightly_optimised millrace_without_unwinding)
 
 # Lowest layer first.
 add_subdirectory(schema)

@@ -1,1 +1,2 @@
+list(APPEND MILLRACE_OPTIMISATION millrace_without_unwinding)
 millrace_module(LINK lib_base lib_runtime lib_java lib_object_store cli_frame)

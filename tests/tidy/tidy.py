@@ -40,9 +40,9 @@ BANNED = [
     ("yaml", re.compile(r"#include <yaml-cpp/"), ("operator/kube/yaml.cc",), "use parse_yaml of operator/kube/yaml.h"),
     ("throw", re.compile(r"\bthrow\b [A-Za-z:]+[({]"), ("tests/",), "return a Result"),
     ("log parts", re.compile(r'#include "broker/log/.*log_parts\.h"'), ("broker/log/", "tests/"), "use PartitionLog, and a view to read"),
-    # The servers' modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
-    ("catch", re.compile(r"\bcatch \("), ("lib/", "operator/", "cli/", "tests/", "broker/main.cc", "coordinator/main.cc",
-                                          "registry/protobuf/protobuf.cc"),
+    # Most modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
+    ("catch", re.compile(r"\bcatch \("), ("lib/", "tests/", "broker/main.cc", "coordinator/main.cc", "operator/main.cc", "cli/main.cc",
+                                          "operator/kube/", "operator/local/apiserver/", "registry/protobuf/protobuf.cc"),
      "catch the exception in a module of lib/ and return a Result"),
 ]
 

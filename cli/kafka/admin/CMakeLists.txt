@@ -1,3 +1,4 @@
+list(APPEND MILLRACE_OPTIMISATION millrace_without_unwinding)
 millrace_module(
   LINK lib_base lib_java lib_runtime lib_sasl lib_kafka lib_rebalance broker_acl broker_settings
     broker_journal broker_metadata cli_frame cli_zk_connection cli_kafka_connection

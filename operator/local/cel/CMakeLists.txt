@@ -1,3 +1,5 @@
+# Exceptions pass through this module to the handler in the embedded API server.
+list(REMOVE_ITEM MILLRACE_OPTIMISATION millrace_without_unwinding)
 millrace_module(
   LINK lib_base operator_api operator_kube
   PRIVATE_LINK ${re2_LINK_LIBRARIES} nlohmann_json::nlohmann_json)
