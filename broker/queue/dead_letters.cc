@@ -142,7 +142,12 @@ bool LetterRules::shrink_below(const Letters& refused) {
     if (refused.batch.size() > batch_bytes_max) {
         return false;
     }
-    (refused.count > 1 ? shared_bytes_max : batch_bytes_max) = refused.batch.size() / 2;
+    if (refused.count > 1) {
+        shared_bytes_max = refused.batch.size() / 2;
+    } else {
+        // A single letter has only three forms: plain, compressed, and without its copy.
+        batch_bytes_max = refused.batch.size() - 1;
+    }
     return true;
 }
 

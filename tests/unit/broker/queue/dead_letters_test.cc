@@ -94,6 +94,20 @@ TEST_CASE("Dead letters that were refused together keep their copies until one i
     REQUIRE(made[1] == std::pair(1, 0));
 }
 
+TEST_CASE("A dead letter that was refused alone is tried compressed, however little that saves") {
+    const Bytes stored = batch_of({{0, noise_of(3000) + std::string(2000, 'x')}});
+    LetterRules rules{true, 10'000};
+    const auto make = [&] { return make_letters(dead({{0, 1}}), stored, 1, rules); };
+    REQUIRE(rules.shrink_below(make()));
+    const Letters compressed = make();
+    REQUIRE((compressed.without_copy == 0 && compressed.batch.size() < 4000));
+    REQUIRE(rules.shrink_below(compressed));
+    const Letters omitted = make();
+    REQUIRE(omitted.without_copy == 1);
+    REQUIRE(rules.shrink_below(omitted));
+    REQUIRE(!rules.shrink_below(make()));
+}
+
 TEST_CASE("A large dead letter goes alone, and is compressed before it loses its copy") {
     const std::string noise = noise_of(3000);
     const std::string plain(3000, 'x');
