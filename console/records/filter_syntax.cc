@@ -92,6 +92,17 @@ class FilterParser {
         return std::string(word);
     }
 
+    // The number may be in quotes.
+    Result<OrderedJson> number(std::string_view what) {
+        const std::string_view start = unicode::trim_leading_spaces(x_rest);
+        const std::string text = TRY(word_or_quoted(kEndsWord, what));
+        if (const auto value = read_ordered_json(text); value && value->is_number()) {
+            return *value;
+        }
+        x_rest = start;
+        return expected(what);
+    }
+
     Result<FieldFilter> joined(Kind kind) {
         FieldFilter filter{.kind = kind};
         do {
@@ -178,12 +189,13 @@ class FilterParser {
                               ? FieldFilter::Accepted{true, false, true}
                               : FieldFilter::Accepted{sign->contains('<'), sign->contains('='),
                                                       sign->contains('>')};
+        if (filter.root >= Root::partition) {
+            filter.literal = TRY(
+                number(filter.root == Root::timestamp ? "milliseconds since 1970" : "a number"));
+            return {};
+        }
         // A word without quotes is a number, true, false or null if it can be one.
         const auto scalar = read_ordered_json(next_word(kEndsWord));
-        if (filter.root >= Root::partition && !(scalar && scalar->is_number())) {
-            return expected(filter.root == Root::timestamp ? "milliseconds since 1970"
-                                                           : "a number without quotes");
-        }
         filter.literal.kind = OrderedJson::Kind::string;
         filter.literal.text = TRY(word_or_quoted(kEndsWord, "a value"));
         if (scalar && !scalar->is_array() && !scalar->is_object()) {

@@ -94,7 +94,7 @@ TEST_CASE("A filter compares fields") {
           "value.ok = true", "value.items.sku contains LAM", R"(value.items[1].sku = "it\u0027s")",
           "not value.x exists", "value.none != null", "key = '1e5'",
           "header.a.b > 9 and header.a.b = web", "partition = 2 or offset = 0 and offset = 1",
-          "value contains sku", "value != null"}) {
+          "value contains sku", "value != null", "offset = '5'", R"(offset < "10")"}) {
         CAPTURE(filter);
         REQUIRE(match_of(filter, order) == Match::yes);
     }
@@ -128,7 +128,7 @@ TEST_CASE("A wrong filter is refused with its place") {
              {"key = \u201ca\u201d", "straight quote"},
              {"(key exists", "')'"},
              {"timestamp > 2020-01-01", "milliseconds"},
-             {"offset > \"9\"", "a number"},
+             {"offset > \"nine\"", "a number at '\"nine"},
              {"key[-1] exists", "an index"},
              {std::string(999, '('), "more than 32"},
              {std::string(1001, 'a'), "1000 bytes"}}) {
