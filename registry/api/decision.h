@@ -17,7 +17,7 @@ struct Decision {
     std::vector<Record> records;
     // If it is set, there is no reply yet. The decision is repeated with its findings.
     std::optional<Examination> examination;
-    // The reply is from another context, because the state lacks the subject that was asked for.
+    // The reply is from another subject or context than the one that was asked for.
     bool is_fallback = false;
 };
 

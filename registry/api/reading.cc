@@ -292,7 +292,10 @@ Outcome read_by_id(const Question& question, const std::string& subject) {
     Decision decision = OR_REFUSE(route == Route::schema || route == Route::schema_text
                                       ? schema_reply(question, *identified, *use)
                                       : list_uses(question, *identified));
-    decision.is_fallback = identified->context != context_of(subject);
+    const bool may_be_elsewhere = !subject.empty() && context_of(subject) == kDefaultContext;
+    decision.is_fallback =
+        may_be_elsewhere && std::ranges::find(identified->uses, subject, &VersionName::subject) ==
+                                identified->uses.end();
     return decision;
 }
 

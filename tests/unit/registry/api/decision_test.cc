@@ -202,6 +202,22 @@ TEST_CASE("A client that names no context finds the references of a schema in an
     }
 }
 
+TEST_CASE("A replica catches up before it answers for an id with another subject's schema") {
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "x", R"("int")") == 1);
+    const auto is_fallback = [&](const char* subject) {
+        const Call call =
+            Call::read({.method = "GET", .path = "/schemas/ids/1", .query = {{"subject", subject}}})
+                .value();
+        Rights rights;
+        return decide({memory.state, call, rights}).is_fallback;
+    };
+    // Another replica may just have given this id to :.team:a.
+    REQUIRE(is_fallback("a"));
+    REQUIRE(!is_fallback("x"));
+    REQUIRE(!is_fallback(""));
+}
+
 TEST_CASE("An examination compares no further version once its request is late") {
     const auto earlier = std::make_shared<StoredContent>();
     earlier->text = R"("int")";
