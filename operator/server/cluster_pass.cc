@@ -13,6 +13,7 @@
 #include "operator/pki/node_keys.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
+#include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/listener_services.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/cluster/retention_hold.h"
@@ -175,8 +176,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
             texts[pool.metadata.name] = reconcile::settings_text(x_input, pool);
         }
         const api::KafkaCluster& cluster = x_input.cluster;
-        const std::string image =
-            choose_image(cluster.spec.image, cluster.status.image, x_input.environment);
+        const std::string image = reconcile::broker_image(x_input);
         check_settings(x_world.config_check,
                        {resources::Role::broker, x_world.has_own_programs(image), image,
                         cluster.status.version, std::move(texts), x_input.known.stored_settings},

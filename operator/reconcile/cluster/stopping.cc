@@ -237,6 +237,10 @@ bool plan_stop(const ClusterInput& input, ClusterPlan& plan) {
               status.observed_generation, input.environment.now);
         return false;
     }
+    // A start may have to use the image that the brokers last ran.
+    if (!input.cluster.status.image.empty()) {
+        status.image = input.cluster.status.image;
+    }
     std::string awaited = stop_companions(input, plan.actions);
     // No broker stops before the order is stored, so that the next operator knows it.
     if (!has_begun && !input.pods.empty()) {

@@ -131,6 +131,13 @@ TEST_CASE_METHOD(Brokers, "A stop gives no broker another image before the level
         REQUIRE(pass().empty());
         REQUIRE(reason("Stopped") == "StopRefused");
     }
+    SECTION("the image is changed together with the stop") {
+        input.cluster.spec.image = "millrace:earlier";
+        stop_and_start();
+        go_back();
+        REQUIRE(pass() == Names{"+demo-brokers-1"});
+        REQUIRE(input.cluster.status.image == image);
+    }
     SECTION("the image is changed while the cluster is stopped") {
         stop_and_start();
         input.cluster.spec.stopped = true;
