@@ -104,6 +104,29 @@ def miss_notice(link):
             tree.stop()
 
 
+def go_back_after_commit(there, back):
+    """The old primary commits a transaction that the failover has aborted, and compacts the value before it away."""
+    old, new = there.source, there.target
+    place = old.create("table", 1, {"cleanup.policy": "compact", "segment.bytes": "4000", "min.cleanable.dirty.ratio": "0.01"})
+    kept = old.producer().send(place, ["key"])[0]["value"]
+    payer = old.producer("late")
+    payer.send(place, ["key"])
+    for size in 3500, 1000:  # the second record begins a segment, which the marker will share
+        old.send(place, [(f"filler-{size}", "x" * size)])
+    there.create("table")
+    there.await_copy(place)
+    there.run("failover")
+    payer.end(True)
+
+    def replicas_with_value():
+        return sum(kept.encode() in b"".join(old.batches(place, ("broker", number))) for number in range(len(old.brokers)))
+
+    there.wait(lambda: replicas_with_value() == 0, "the old primary has compacted the topic")
+    back.create("table", "--reverse")
+    back.wait(lambda: back.partition(place) and old.batches(place)[-1:] == new.batches(place)[-1:], "the old primary has caught up")
+    checks.equal("each of its replicas has the value again", replicas_with_value(), len(old.brokers))
+
+
 def main(binaries):
     binaries = pathlib.Path(binaries).resolve()
     with tempfile.TemporaryDirectory(prefix="link-") as folder, contextlib.ExitStack() as stack:
@@ -119,7 +142,9 @@ def main(binaries):
                 checks.check(f"after the deletion of '{link.name}' the level is lowered", lowered.returncode == 0, lowered)
                 link.target.write(ORDERS, "free")
                 checks.equal("its topics stay", link.target.values(ORDERS)[-1], "free")
-            miss_notice(Link(binaries, "pair", first, millrace_site(stack, binaries, pathlib.Path(folder) / "pair", 2).start()))
+            pair = millrace_site(stack, binaries, pathlib.Path(folder) / "pair", 2).start()
+            miss_notice(Link(binaries, "pair", first, pair))
+            go_back_after_commit(Link(binaries, "out", pair, second), Link(binaries, "home", second, pair))
         except AssertionError as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:
