@@ -159,10 +159,23 @@ def frames(cluster):
 
     bearer = "n,,\1auth=Bearer {}\1\1".format
     for mechanism, *tokens in (("PLAIN", b"\0ann\0ann-secret"), ("PLAIN", b"\0ann\0no"), ("PLAIN", b"bob\0ann\0ann-secret"), ("PLAIN", b"ann"),
-                               ("SCRAM-SHA-256", b"n,,n=nobody,r=1"), ("SCRAM-SHA-256", b"what"), ("NONE",),
+                               ("SCRAM-SHA-256", b"what"), ("NONE",),
                                ("OAUTHBEARER", bearer(cluster.provider.token()).encode()),
                                ("OAUTHBEARER", bearer(cluster.provider.token(iss="other")).encode(), b"\1")):
         checks.equal(f"the answers to {mechanism} {tokens}"[:100], *(answers(broker, mechanism, tokens) for broker in cluster.brokers.values()))
+
+    def refusal_of_unknown_user(broker):
+        """Java refuses the name at once. Our broker sends a decoy salt, and refuses the proof."""
+        with Wire(broker.secure_port) as wire:
+            def ask(token):
+                return wire.ask(36, 1, struct.pack(">i", len(token)) + token)[:-8]
+
+            wire.ask(17, 1, text("SCRAM-SHA-256"))
+            answer = ask(b"n,,n=nobody,r=1")
+            challenge = re.search(rb"(r=1[^,]+),s=", answer)
+            return ask(b"c=biws," + challenge[1] + b",p=" + b"A" * 43 + b"=") if challenge else answer
+
+    checks.equal("the refusal of an unknown SCRAM user", *map(refusal_of_unknown_user, cluster.brokers.values()))
 
 
 def kerberos(cluster):
