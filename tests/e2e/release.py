@@ -66,9 +66,10 @@ class Release:
             assert not self.may(verb, *kind), f"the operator may {verb} {kind}"
 
     def check_log(self):
-        """The operator was never denied what it asked for."""
+        """The operator was never denied what it asked for. A namespace that is being deleted refuses new objects with the same status."""
         for pod in self.pods():
-            denied = [line for line in self.space.kubectl("logs", pod).stdout.splitlines() if "forbidden" in line.lower()]
+            denied = [line for line in self.space.kubectl("logs", pod).stdout.splitlines()
+                      if "forbidden" in line.lower() and "because it is being terminated" not in line]
             assert not denied, denied[:5]
 
     def uninstall(self):
