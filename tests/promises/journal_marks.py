@@ -27,6 +27,12 @@ def kcat(broker, *words, lines=None):
                           check=True).stdout
 
 
+def read_all(broker):
+    """Apache Kafka lists itself before it leads its partitions, and kcat gives up on a topic without a leader."""
+    assert holds_within(lambda: f"leader {broker.id}," in kcat(broker, "-L"), START_SECONDS), broker.log_text()
+    return kcat(broker, "-C", "-e", "-q").split()
+
+
 def crash_with_journal(broker, recover):
     """Returns the records. The segment lacks the last ones, as after a loss of power."""
     kcat(broker, "-P", lines="first\n")
@@ -72,7 +78,7 @@ def check_padding(checks, name, other, ours, records):
         os.truncate(segment, size + zeros)
         try:
             other.start()
-            checks.equal(f"{name} cuts {zeros} zeros off", (kcat(other, "-C", "-e", "-q").split(), segment.stat().st_size), (records, size))
+            checks.equal(f"{name} cuts {zeros} zeros off", (read_all(other), segment.stat().st_size), (records, size))
         finally:
             other.stop()
 
@@ -100,7 +106,7 @@ def run(binaries, old_brokers, jars):
         for name, other in others.items():
             try:
                 other.start()
-                checks.equal(f"{name} serves every record", kcat(other, "-C", "-e", "-q").split(), records)
+                checks.equal(f"{name} serves every record", read_all(other), records)
             finally:
                 other.stop()
         ours.settings = [*settings, "millrace.journal.enable=false"]

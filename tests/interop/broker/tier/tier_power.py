@@ -8,6 +8,7 @@ status 77 (skipped) where no file can be mounted.
 """
 import contextlib
 import functools
+import itertools
 import pathlib
 import random
 import sys
@@ -18,7 +19,7 @@ from harness.journals import USE_JOURNAL
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_servers import RecordLoad
 from harness.paths import HARNESS
-from harness.tiered_site import SWITCHED_OFF, TIERED, Directory, remote_segments, run_parts, wait
+from harness.tiered_site import SWITCHED_OFF, TIERED, Directory, local_segments, remote_segments, run_parts, wait
 from harness.waiting import eventually
 
 PARTITIONS = 3
@@ -55,6 +56,11 @@ def lose_power(site, store, load, chance):
     site.start()
 
 
+def await_roll(broker, place):
+    active = max(local_segments(broker, place))
+    wait(lambda: max(local_segments(broker, place)) > active, f"broker {broker.id} begins a segment of {place}")
+
+
 def survive(rig, rdkafka_load, images, count, losses, chance):
     store = BucketOnDisk(rig.folder / "bucket")
     disks = rig.stack.enter_context(contextlib.ExitStack())
@@ -70,7 +76,10 @@ def survive(rig, rdkafka_load, images, count, losses, chance):
         for done in range(1, losses + 1):
             lose_power(site, store, load, chance)
             print(f"-- loss {done} of {losses}, {load.acknowledged()} records acknowledged", flush=True)
-        load.wait_for(PARTITIONS, PROGRESS_SECONDS)
+        # A loss can tear the producer snapshot of the active segment. The segment before it then stays until the next roll.
+        wait(site.is_in_sync, "all replicas are in sync")
+        for broker, place in itertools.product(site.brokers, places):
+            await_roll(broker, place)
         load.finish()
 
     def verify(when):
