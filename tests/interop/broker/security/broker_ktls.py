@@ -5,6 +5,7 @@ Usage: broker_ktls.py BIN [KERNEL_PACKAGE [java]]. java: instead, Java's consume
 Exit 77 (skipped) without QEMU, busybox, kcat or the package.
 """
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -230,15 +231,19 @@ class Readers:
         return number_in(self.leader.admin("/metrics"), "millrace_broker_ktls_connections_total")
 
     def follow(self, follower, topic):
-        """Returns how many connections the kernel has taken over for it."""
+        """Returns how many connections the kernel has taken over for it. The replica is added after the records are written, because a
+        follower that keeps up may never get an answer that is long enough."""
         def copied():
             segments = b"".join(file.read_bytes() for file in sorted(follower.data.glob(f"{topic}-0/*.log")))
             return re.findall(rb"\d{6} [0-9a-f]{1000}", segments) == LINES.encode().splitlines()
         subprocess.run([self.binaries / "kafka-topics.sh", "--bootstrap-server", self.leader.address, "--create", "--topic", topic,
-                        "--replica-assignment", f"0:{follower.id}"], check=True)
-        before = self.in_kernel()
+                        "--replica-assignment", "0"], check=True)
         subprocess.run(["kcat", "-b", self.leader.address, "-t", topic, "-P", "-X", "batch.num.messages=20", "-X", "enable.idempotence=true"],
                        input=LINES, text=True, check=True)
+        before, plan = self.in_kernel(), self.folder / "plan.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": [0, follower.id]}]}))
+        subprocess.run([self.binaries / "kafka-reassign-partitions.sh", "--bootstrap-server", self.leader.address, "--execute",
+                        "--reassignment-json-file", plan], check=True, stdout=subprocess.DEVNULL)
         self.checks.check(f"{topic}: the follower has every record once", holds_within(copied, 60, 0.2), follower.log_text())
         return self.in_kernel() - before
 
