@@ -178,6 +178,9 @@ LinkStatus::Topic topic_status(const std::string& name, const mirror::MirrorReco
                              .lag_records = 0,
                              .lag_ms = 0,
                              .aborted_count = record.aborted_count};
+    if (record.phase == Phase::promoted && record.promoted_at >= 0) {
+        status.cut_over_age_ms = std::max<std::int64_t>(facts.now_millis - record.promoted_at, 0);
+    }
     bool has_stop = false;
     for (const PartitionFacts& partition : facts.partitions) {
         auto one = partition_status(name, record, partition);

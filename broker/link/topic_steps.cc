@@ -282,6 +282,10 @@ NextRecord resume(MirrorRecord record, const TopicFacts& facts, kafka::LinkRemed
 MirrorRecord reversed(MirrorRecord fresh, const TopicFacts& facts,
                       const kafka::DescribeLinksResponse::Link::Topic& promoted) {
     fresh.phase = Phase::rewinding;
+    // The time of the last append here may be that of a tail, which says nothing about the source.
+    if (promoted.cut_over_age_ms >= 0) {
+        fresh.behind_since = std::max<std::int64_t>(facts.now_millis - promoted.cut_over_age_ms, 0);
+    }
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
     for (const PartitionFacts& partition : facts.partitions) {
         fresh.rewinds[partition.index] = {};

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
@@ -26,18 +25,6 @@ bool may_be_uploaded(const log::PartitionLog& log, std::int64_t offset) {
     return offset < log.local_start_offset() ||
            (uploaded ? uploaded->segments > 0 && offset < uploaded->end
                      : remote && !remote->has_followed_cut());
-}
-
-// The cleaner of any replica may have acted on a marker that was cut off, and the source may end that
-// transaction the other way. Returns where the first such transaction begins, or the log's end.
-std::int64_t settled_end(const log::PartitionLog& log) {
-    std::int64_t end = log.log_end_offset();
-    if (log.config().cleanup_compact || log.cleaned_to()) {
-        for (const auto& [id, producer] : log.producers().producers()) {
-            end = std::min(end, producer.transaction_first_offset.value_or(end));
-        }
-    }
-    return std::max(end, log.log_start_offset());
 }
 
 }  // namespace
@@ -126,12 +113,13 @@ void LogRewind::advance() {
         x_new_end = std::min({x_order.offset, log.log_end_offset(),
                               epoch.end_offset < 0 ? INT64_MAX : epoch.end_offset});
         x_saved_end = x_common_end = x_new_end;
-        // A shorter log without a tail has been cut to its settled end already.
-        x_is_settled = x_new_end == log.log_end_offset() && x_new_end < x_order.offset;
     }
-    // Compaction may have removed values that only the records behind the cut supersede.
-    if (x_new_end > log.log_start_offset() && x_new_end < log.log_end_offset() &&
-        log.cleaned_to().value_or(0) > x_new_end) {
+    // Compaction may have removed values because of records or commit markers behind the cut. The
+    // transactions of those markers are known only after the cut.
+    const bool lacks_values = x_new_end < log.log_end_offset()
+                                  ? log.cleaned_to().value_or(0) > x_new_end
+                                  : log.first_reopened_offset().has_value();
+    if (x_new_end > log.log_start_offset() && lacks_values) {
         x_saved_end = x_new_end = log.log_start_offset();
         x_directory.clear();
     }
@@ -182,17 +170,13 @@ void LogRewind::cut(log::PartitionLog& log) {
             log_warning("link", "{}: cut from {} to {} on an order; the records are in {}",
                         x_id.to_string(), end, x_new_end, x_directory);
         }
-        replica::Partition* partition = led();
-        if (done && partition != nullptr && !std::exchange(x_is_settled, true)) {
-            const std::int64_t settled = settled_end(partition->log());
-            if (settled < partition->log().log_end_offset()) {
-                x_saved_end = x_new_end = settled;
-                x_is_running = false;
-                advance();
-                return;
-            }
+        if (replica::Partition* partition = led();
+            done && partition != nullptr && partition->log().first_reopened_offset()) {
+            x_is_running = false;
+            advance();
+        } else {
+            finish(done);
         }
-        finish(done);
     }));
 }
 

@@ -39,8 +39,7 @@ class LogRewind {
     std::int64_t x_common_end = -1;  // -1 before the first step
     std::int64_t x_new_end = -1;
     std::int64_t x_saved_end = 0;
-    std::string x_directory;    // empty until something is saved
-    bool x_is_settled = false;  // no second cut for open transactions is to come
+    std::string x_directory;  // empty until something is saved
     bool x_is_running = false;
     bool x_is_done = false;
     Instant x_retry_at{};

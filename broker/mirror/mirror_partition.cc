@@ -138,6 +138,10 @@ Stop MirrorPartition::stop(const log::PartitionLog& log) const {
     if (x_stop.cause != StopCause::none) {
         return x_stop;
     }
+    // The order that would have set the rest of this log aside was called off.
+    if (const auto reopened = log.first_reopened_offset(); reopened && !has_own) {
+        return {StopCause::diverged, *reopened, log.log_end_offset()};
+    }
     return {has_own ? StopCause::own_records : x_source_stop};
 }
 

@@ -466,9 +466,19 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
         log.cleaned_to().value_or(0) > new_end) {
         new_end = std::min(new_end, log.log_start_offset());
     }
-    log.truncate_to(new_end, [report, pause](const Status& cut) mutable {
+    // The same holds for a commit marker behind the cut, whose transaction is known only afterwards.
+    auto check_transactions = x_life.guard([this, id = entry.first] {
+        const auto followed = x_followed.find(id);
+        Partition* partition = followed == x_followed.end() ? nullptr : x_replicas.find(id);
+        if (partition != nullptr && partition->log().config().mirror != log::MirrorRole::none &&
+            partition->log().first_reopened_offset()) {
+            truncate(*followed, partition->log(), partition->log().log_start_offset());
+        }
+    });
+    log.truncate_to(new_end, [report, pause, check_transactions](const Status& cut) mutable {
         if (cut) {
             report();
+            check_transactions();
         } else if (cut.error().code != Errc::conflict) {
             pause();
         }

@@ -163,11 +163,12 @@ std::optional<EndedTransaction> ProducerState::apply(
     return ended;
 }
 
+std::optional<std::int64_t> ProducerState::first_open_offset() const {
+    return x_ongoing.empty() ? std::nullopt : std::optional(x_ongoing.begin()->first);
+}
+
 std::optional<std::int64_t> ProducerState::first_unstable_offset() const {
-    std::optional<std::int64_t> first;
-    if (!x_ongoing.empty()) {
-        first = x_ongoing.begin()->first;
-    }
+    std::optional<std::int64_t> first = first_open_offset();
     if (!x_unreplicated.empty()) {
         first =
             std::min(first.value_or(x_unreplicated.begin()->first), x_unreplicated.begin()->first);

@@ -70,6 +70,7 @@ class ProducerState {
 
     // The first offset of an open transaction, or of an ended one whose marker is not below the high watermark.
     std::optional<std::int64_t> first_unstable_offset() const;
+    std::optional<std::int64_t> first_open_offset() const;
     // The last stable offset as it is once `ended` counts as complete; goes into the transaction index.
     std::int64_t stable_offset_after(const EndedTransaction& ended) const;
     void on_high_watermark(std::int64_t high_watermark);

@@ -14,7 +14,7 @@ import tempfile
 from kazoo.client import KazooClient
 
 from harness.kafka_servers import Checks
-from harness.link_sites import EPOCH_DISTANCE, LINK_FEATURE, Link, millrace_site
+from harness.link_sites import COMPACTED, EPOCH_DISTANCE, LINK_FEATURE, Link, millrace_site
 
 checks = Checks("link_basics")
 ORDERS = "orders-0"
@@ -127,6 +127,22 @@ def go_back_after_commit(there, back):
     checks.equal("each of its replicas has the value again", replicas_with_value(), len(old.brokers))
 
 
+def go_back_late(there, back):
+    """The old primary takes a record just before the way back, which must not hide how long it has been behind."""
+    old, new = there.source, there.target
+    place = old.create("late", 1, COMPACTED | {"delete.retention.ms": "5000"})
+    old.send(place, [("deleted", "value")])
+    there.create("late")
+    there.await_copy(place)
+    there.run("failover")
+    new.send(place, [("deleted", None)])
+    there.wait(lambda: new.write(place, "filler") and all(key == "key" for _, key, _ in new.records(place)), "the tombstone is gone")
+    old.write(place, "tail")
+    back.create("late", "--reverse")
+    back.wait(lambda: back.partition(place).get("is_stopped") or old.batches(place)[-1:] == new.batches(place)[-1:], "the copy has begun")
+    checks.check("the way back stops at the removed tombstone", "--copy-anew" in back.partition(place)["problem"], back.partition(place))
+
+
 def main(binaries):
     binaries = pathlib.Path(binaries).resolve()
     with tempfile.TemporaryDirectory(prefix="link-") as folder, contextlib.ExitStack() as stack:
@@ -145,6 +161,8 @@ def main(binaries):
             pair = millrace_site(stack, binaries, pathlib.Path(folder) / "pair", 2).start()
             miss_notice(Link(binaries, "pair", first, pair))
             go_back_after_commit(Link(binaries, "out", pair, second), Link(binaries, "home", second, pair))
+            third, fourth = (millrace_site(stack, binaries, pathlib.Path(folder) / name).start() for name in ("third", "fourth"))
+            go_back_late(Link(binaries, "there", third, fourth), Link(binaries, "back", fourth, third))
         except AssertionError as error:
             checks.check("the test comes to its end", False, error)
         if checks.failures:
