@@ -138,7 +138,7 @@ Stop MirrorPartition::stop(const log::PartitionLog& log) const {
     if (x_stop.cause != StopCause::none) {
         return x_stop;
     }
-    // The order that would have set the rest of this log aside was called off.
+    // This can follow an order that was called off before it had set the rest of the log aside.
     if (const auto reopened = log.first_reopened_offset(); reopened && !has_own) {
         return {StopCause::diverged, *reopened, log.log_end_offset()};
     }

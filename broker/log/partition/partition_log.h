@@ -65,8 +65,8 @@ class PartitionLog {
     Status advance_log_start_offset(std::int64_t offset);
     // Where the last compaction ended, if there was one.
     std::optional<std::int64_t> cleaned_to() const;
-    // The first offset of an open transaction that has been compacted. Only a cut that removes the
-    // marker leaves one behind. If it is then aborted, the values that it superseded are missing.
+    // The first offset of an open transaction that has been compacted. Its marker was cut off, or
+    // lost before a sync. If it is then aborted, the values that it superseded are missing.
     std::optional<std::int64_t> first_reopened_offset() const;
     std::uint64_t size_bytes() const;
     std::vector<TimestampAndOffset> segment_starts() const;  // last change and first offset of each
