@@ -84,9 +84,8 @@ struct MirrorRecord {
     std::int32_t epoch_floor = 0;
     // Rises with every order to go on, after which leaders forget why they had stopped.
     std::int64_t resumes = 0;
-    bool accepts_gaps = false;  // until the topic has caught up
-    std::int64_t behind_since =
-        -1;  // wall time; set while the topic is far behind, or just reversed
+    bool accepts_gaps = false;       // until the topic has caught up
+    std::int64_t behind_since = -1;  // wall time; set while far behind, and by a reversal
     std::map<std::int32_t, Stop> stops = {};
     std::map<std::int32_t, Rewind> rewinds = {};
     bool is_rewound = false;  // all rewinds are done, and the floor has been raised since
