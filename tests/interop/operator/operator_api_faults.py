@@ -114,8 +114,14 @@ class Faults:
 
     def frozen(self):
         """The second operator takes over. The first one wakes up to news that it would act on, and ends without a write."""
+        def holder():
+            return self.api.get("leases", "millrace-operator")["spec"]["holderIdentity"]
+
+        first = holder()
         frozen, self.operator = self.operator, self.installed.operator()
         frozen.send_signal(signal.SIGSTOP)
+        # A write that was on its way could create the Service again, and pass for the work of the second operator.
+        eventually(lambda: holder() != first, READY_SECONDS, 0.1, what="the second operator has the lease")
         seen = len(self.proxy.calls)
         self.api.delete("services", "demo-bootstrap")
         self.add_topic("frozen")
