@@ -83,8 +83,9 @@ std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epoc
                          std::int64_t log_end) {
     std::int64_t end = 0;
     for (const Lineage& lineage : manifest.set_aside) {
-        if (lineage.empty() && lineage.may_return) {
-            end = std::max(end, agreed_end(lineage, epochs, log_end));
+        const bool has_expired = lineage.empty() && !lineage.epochs.entries().empty();
+        if (lineage.may_return) {
+            end = std::max(end, has_expired ? agreed_end(lineage, epochs, log_end) : lineage.start);
         }
     }
     return end;

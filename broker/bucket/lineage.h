@@ -28,8 +28,8 @@ std::int64_t agreed_end(const Lineage& lineage, const log::LeaderEpochs& epochs,
 const Lineage& best_lineage(const Manifest& manifest, const log::LeaderEpochs& epochs,
                             std::int64_t log_end);
 
-// A lineage that was set aside and has expired keeps its end and its epochs. This is the offset
-// below which retention has thus deleted records of a log; 0 if it has not.
+// The offset below which earlier leaders have deleted the records of a log, as far as the lineages
+// that were set aside tell; 0 if they do not. An expired lineage keeps its end and its epochs for this.
 std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epochs,
                          std::int64_t log_end);
 

@@ -226,14 +226,20 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
         // Records can be deleted up to the middle of a batch, which the leader sends whole: a log without records begins with it.
         const auto first = log::parse_batch_header(records);
         const std::int64_t end = x_log.log_end_offset();
-        if (first && first->base_offset < end && first->last_offset() >= end &&
-            x_log.log_start_offset() == end) {
+        const bool begins_inside = first && first->base_offset < end &&
+                                   first->last_offset() >= end && x_log.log_start_offset() == end;
+        if (begins_inside) {
             (void)x_log.truncate_fully_and_start_at(
                 first->base_offset);  // a failure is the append's
         }
         result = x_log.append_as_follower(records, x_leadership.leader_epoch, owner, checked_bytes);
         if (!result.ok()) {
             return result;
+        }
+        // The leader's start may be lower, if it has crashed before its checkpoint.
+        if (begins_inside) {
+            x_log.set_high_watermark(end);
+            (void)x_log.advance_log_start_offset(end);
         }
         x_meter.add(TopicCounter::replication_bytes_in, records.size());
         store_soon();

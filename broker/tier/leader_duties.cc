@@ -22,6 +22,16 @@ std::int64_t pending_offset(const log::PartitionLog& log, const bucket::Lineage&
     return lineage.empty() ? log.log_start_offset() : lineage.end();
 }
 
+// After an unclean election, a leader may upload records that its predecessor had deleted. A replica
+// that returns must still learn of that deletion, or it would look for its records in vain.
+void keep_higher_start(bucket::Manifest& manifest, const log::PartitionLog& log) {
+    if (manifest.current.empty() && manifest.current.start > log.log_start_offset() &&
+        log.config().mirror == log::MirrorRole::none &&
+        manifest.set_aside.size() < kLineagesSetAsideMax) {
+        manifest.set_aside.push_back({.start = manifest.current.start});
+    }
+}
+
 bucket::Expiry expiry_of(const log::PartitionLog& log, WallTime now) {
     const log::LogConfig& config = log.config();
     const bool deletes = config.cleanup_delete && !config.is_retention_held;
@@ -354,6 +364,7 @@ Job<> LeaderDuties::upload() {
     }
     Turns::Turn turn = CO_TRY(co_await x_catalog.context().copies.take());
     bucket::Manifest next = *x_ledger.manifest();
+    keep_higher_start(next, *CO_TRY(x_ledger.led_log()));
     const std::uint64_t bytes_max = next.current.bytes() + kBytesPerCommitUsual;
     Ledger::Names garbage;
     Status result;

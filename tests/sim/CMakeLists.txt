@@ -108,6 +108,10 @@ add_test(NAME sim/registry_long COMMAND sim_test --registry 20 --first 1001 --se
 set_tests_properties(sim/registry_long PROPERTIES LABELS long TIMEOUT 3600)
 # In this seed the former leader returns after retention has deleted the records that were set aside.
 add_test(NAME sim/tier_expired_lineage COMMAND sim_test --tier unclean-election --seed 13)
+# In this seed a leader uploads what its predecessor had deleted, and the predecessor returns.
+add_test(NAME sim/tier_lower_start COMMAND sim_test --tier unclean-election --seed 1044)
+# In this seed a follower begins within a batch, and its leader has lost the log start in a crash.
+add_test(NAME sim/start_within_batch COMMAND sim_test --backup window --seed 1006)
 # In this seed a follower registers late and starts its logs anew, which is not a retention check.
 add_test(NAME sim/retention_after_new_start COMMAND sim_test --storage retention --repeated 0 --seed 691)
 # A rare situation of situations.h, which has to occur in at least one of the seeds.

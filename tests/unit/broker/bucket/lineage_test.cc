@@ -190,6 +190,15 @@ TEST_CASE("An expired lineage tells only a log with its records that they were d
     REQUIRE(expired_end({.set_aside = {lineage_of(10)}}, epochs_of({{1, 0}, {2, 25}}), 110) == 0);
 }
 
+TEST_CASE("The start of a lineage that was set aside counts as a deletion for every log") {
+    const auto epochs = epochs_of({{1, 0}, {7, 20}});
+    Lineage trimmed = lineage_of(10);
+    trim_front(trimmed, 40, {});
+    REQUIRE(expired_end({.set_aside = {trimmed}}, epochs, 40) == 40);
+    REQUIRE(expired_end({.set_aside = {{.start = 26}}}, epochs, 40) == 26);
+    REQUIRE(expired_end({.set_aside = {{.start = 26, .may_return = false}}}, epochs, 40) == 0);
+}
+
 TEST_CASE("A deposed leader can neither commit nor take over again") {
     const Manifest manifest{.current = lineage_of(3)};
     const Stamp former{4, 1, 9};
