@@ -123,6 +123,7 @@ void History::look(const std::string& machine, broker::server::Node& node) {
         Log& log = held->log();
         replica.is_marked = broker::log::is_marked_as_tiered(log);
         replica.directory = log.directory();
+        replica.segment_bytes = log.config().segment_bytes;
         replica.stable_end = log.last_stable_offset();
         replica.high_watermark = log.high_watermark();
         follow_tip(machine, log, *history, replica);

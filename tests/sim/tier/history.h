@@ -42,6 +42,7 @@ struct Replica {
     bool leads = false;
     bool is_marked = false;
     std::string directory;
+    std::int64_t segment_bytes = 0;
     std::int64_t start = 0;
     std::int64_t local_start = 0;
     std::int64_t stable_end = 0;

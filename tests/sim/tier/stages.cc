@@ -76,6 +76,18 @@ Status await_absence(TieredCluster& cluster, std::int32_t broker) {
     });
 }
 
+// A segment that has grown before the setting arrived would exceed what the audit allows on a disk.
+Status await_segment_bytes(TieredCluster& cluster, const Partition& partition) {
+    return cluster.eventually("every replica knows segment.bytes", [&]() -> Status {
+        for (const auto& [id, replica] : partition->replicas) {
+            if (replica.segment_bytes != partition->orders.segment_bytes) {
+                return fail(Errc::busy, fmt::format("broker {} does not", id));
+            }
+        }
+        return {};
+    });
+}
+
 Status reassign_and_wait(TieredCluster& cluster, const Partition& partition,
                          const std::vector<std::int32_t>& brokers) {
     return cluster.eventually("the partition is reassigned", [&]() -> Status {
@@ -305,6 +317,7 @@ Status delete_topic(TieredCluster& cluster) {
     if (random.chance(0.5)) {
         TRY(cluster.heal());
         TRY(cluster.create_topic(link::kEvents, 400));
+        TRY(await_segment_bytes(cluster, cluster.history.partitions().back()));
         TRY(cluster.write({link::kEvents, 0}, 40));
     }
     return {};
