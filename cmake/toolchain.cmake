@@ -51,6 +51,10 @@ endif()
 add_library(millrace_lightly_optimised INTERFACE)
 if(MILLRACE_FLAVOUR STREQUAL "release")
   target_compile_options(millrace_lightly_optimised INTERFACE -O1 -g0 "SHELL:-mllvm -inline-threshold=5" "SHELL:-mllvm -fast-isel")
+else()
+  # A sanitizer's checks make the code several times as large, so the quick register allocator pays too. Its reports keep their lines.
+  target_compile_options(millrace_lightly_optimised INTERFACE "SHELL:-mllvm -inline-threshold=5" "SHELL:-mllvm -fast-isel"
+    "SHELL:-mllvm -regalloc=fast" "SHELL:-mllvm -optimize-regalloc=false")
 endif()
 
 # For modules that report errors as values and contain no try block. They are compiled without the code that runs
