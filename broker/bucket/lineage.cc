@@ -83,9 +83,8 @@ std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epoc
                          std::int64_t log_end) {
     std::int64_t end = 0;
     for (const Lineage& lineage : manifest.set_aside) {
-        const bool has_expired = lineage.empty() && !lineage.epochs.entries().empty();
         if (lineage.may_return) {
-            end = std::max(end, has_expired ? agreed_end(lineage, epochs, log_end) : lineage.start);
+            end = std::max(end, std::min(lineage.start, agreed_end(lineage, epochs, log_end)));
         }
     }
     return end;
@@ -120,6 +119,8 @@ void trim_front(Lineage& lineage, std::int64_t start, SegmentSpan page) {
     if (start <= lineage.start) {
         return;
     }
+    // The epoch of the last deleted record stays, because it tells which logs the deletion concerns.
+    lineage.epochs.truncate_start(std::min(start, lineage.end()) - 1);
     const bool splits_page = page_inside(lineage, start) != nullptr;
     const auto is_below = [start](const Extent& extent) { return extent.end_offset <= start; };
     std::erase_if(lineage.pages, is_below);
@@ -128,8 +129,6 @@ void trim_front(Lineage& lineage, std::int64_t start, SegmentSpan page) {
         lineage.pages[0] = entry_for(lineage.pages[0].stamp, segments_from(page, start));
     }
     lineage.start = start;
-    lineage.epochs.truncate_start(start);
-    lineage.epochs.truncate_end(lineage.end());
 }
 
 void cut_back(Lineage& lineage, std::int64_t end, SegmentSpan page) {

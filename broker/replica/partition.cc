@@ -236,8 +236,9 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
         if (!result.ok()) {
             return result;
         }
-        // The leader's start may be lower, if it has crashed before its checkpoint.
-        if (begins_inside) {
+        // The leader's start is lower if it has crashed before its checkpoint. The leader of a
+        // mirror may keep the whole batch, and its followers must do the same.
+        if (begins_inside && x_log.config().mirror == log::MirrorRole::none) {
             x_log.set_high_watermark(end);
             (void)x_log.advance_log_start_offset(end);
         }

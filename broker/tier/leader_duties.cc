@@ -25,10 +25,11 @@ std::int64_t pending_offset(const log::PartitionLog& log, const bucket::Lineage&
 // After an unclean election, a leader may upload records that its predecessor had deleted. A replica
 // that returns must still learn of that deletion, or it would look for its records in vain.
 void keep_higher_start(bucket::Manifest& manifest, const log::PartitionLog& log) {
-    if (manifest.current.empty() && manifest.current.start > log.log_start_offset() &&
-        log.config().mirror == log::MirrorRole::none &&
+    const bucket::Lineage& deleted = manifest.current;
+    if (deleted.empty() && deleted.start > log.log_start_offset() &&
+        !deleted.epochs.entries().empty() && log.config().mirror == log::MirrorRole::none &&
         manifest.set_aside.size() < kLineagesSetAsideMax) {
-        manifest.set_aside.push_back({.start = manifest.current.start});
+        manifest.set_aside.push_back(deleted);
     }
 }
 

@@ -92,7 +92,7 @@ TEST_CASE("Trimming keeps the segment that holds the start, and counts what is l
     REQUIRE(lineage.segment_count() == 297);
     REQUIRE(lineage.bytes() == 29'700);
     REQUIRE(paged.live().front().base_offset == 30);
-    REQUIRE(lineage.epochs.entries() == epochs_of({{2, 35}}).entries());
+    REQUIRE(lineage.epochs.entries() == epochs_of({{2, 34}}).entries());
     trim_front(lineage, 2560, {});
     REQUIRE(lineage.pages.empty());
     REQUIRE(lineage.segment_count() == 44);
@@ -190,13 +190,15 @@ TEST_CASE("An expired lineage tells only a log with its records that they were d
     REQUIRE(expired_end({.set_aside = {lineage_of(10)}}, epochs_of({{1, 0}, {2, 25}}), 110) == 0);
 }
 
-TEST_CASE("The start of a lineage that was set aside counts as a deletion for every log") {
-    const auto epochs = epochs_of({{1, 0}, {7, 20}});
-    Lineage trimmed = lineage_of(10);
-    trim_front(trimmed, 40, {});
-    REQUIRE(expired_end({.set_aside = {trimmed}}, epochs, 40) == 40);
-    REQUIRE(expired_end({.set_aside = {{.start = 26}}}, epochs, 40) == 26);
-    REQUIRE(expired_end({.set_aside = {{.start = 26, .may_return = false}}}, epochs, 40) == 0);
+TEST_CASE("The start of a lineage that was set aside is a deletion only of the same records") {
+    const std::int64_t start = GENERATE(25, 40, 100, 120);
+    Manifest manifest{.set_aside = {lineage_of(10)}};
+    trim_front(manifest.set_aside[0], start, {});
+    REQUIRE(decode_manifest(encode_manifest(manifest), {}));
+    REQUIRE(expired_end(manifest, epochs_of({{1, 0}, {2, 25}}), start) == start);
+    REQUIRE(expired_end(manifest, epochs_of({{1, 0}, {7, 20}}), 200) <= 20);
+    manifest.set_aside[0].may_return = false;
+    REQUIRE(expired_end(manifest, epochs_of({{1, 0}, {2, 25}}), start) == 0);
 }
 
 TEST_CASE("A deposed leader can neither commit nor take over again") {
