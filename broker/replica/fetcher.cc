@@ -200,6 +200,11 @@ void Fetcher::want(Entry& entry, Partition& partition) {
         return;
     }
     const log::PartitionLog& log = partition.log();
+    // A start from the bucket is progress too. If the pauses kept growing, a leader with a short local
+    // retention would have dropped the next records again before every fetch.
+    if (log.log_end_offset() > followed.offset) {
+        followed.core.appended();
+    }
     followed.offset = log.log_end_offset();
     followed.leader_epoch = partition.leadership().leader_epoch;
     LeaderSession::Wanted wanted;

@@ -110,6 +110,8 @@ set_tests_properties(sim/registry_long PROPERTIES LABELS long TIMEOUT 3600)
 add_test(NAME sim/tier_expired_lineage COMMAND sim_test --tier unclean-election --seed 13)
 # In this seed a leader uploads what its predecessor had deleted, and the predecessor returns.
 add_test(NAME sim/tier_lower_start COMMAND sim_test --tier unclean-election --seed 1044)
+# In this seed the leader's local retention overtakes a replica that has just begun from the bucket.
+add_test(NAME sim/tier_overtaken_replica COMMAND sim_test --tier new-replica --seed 515802143442)
 # In this seed a follower begins within a batch, and its leader has lost the log start in a crash.
 add_test(NAME sim/start_within_batch COMMAND sim_test --backup window --seed 1006)
 # In this seed a follower registers late and starts its logs anew, which is not a retention check.
