@@ -165,6 +165,10 @@ void World::stop(const std::string& name) {
     }
 }
 
+bool World::is_stopping(const std::string& name) const {
+    return running(name) && x_machines.at(name).stopping;
+}
+
 void World::pause(const std::string& name, Duration length) {
     Machine& machine = x_machines.at(name);
     if (machine.life != nullptr) {

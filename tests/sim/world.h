@@ -67,6 +67,7 @@ class World {
 
     // Asks the program to end in order, if it runs. It starts again by itself as after any end.
     void stop(const std::string& name);
+    bool is_stopping(const std::string& name) const;
     // The program runs on after so long, and finds that time has passed.
     void pause(const std::string& name, Duration length);
 

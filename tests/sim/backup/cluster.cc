@@ -125,6 +125,12 @@ std::int32_t Cluster::any_broker() {
 Status Cluster::heal() {
     shared.end_faults(site, site.name() + "-operator");
     return shared.eventually("all replicas are in sync", [this]() -> Status {
+        // A controlled shutdown can outlast the faults by its retries.
+        for (const std::string& server : site.servers()) {
+            if (world.is_stopping(server)) {
+                return fail(Errc::busy, server + " is still stopping");
+            }
+        }
         TRY(admin.partitions(true));
         id = TRY(describe()).cluster_id;
         return {};
