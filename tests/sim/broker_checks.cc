@@ -93,12 +93,7 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
         return;
     }
     CHECK(now.high_watermark >= before.high_watermark, "a high watermark never falls");
-    // A follower that begins from the bucket takes its leader's start. Its own may stem from a time
-    // as a deposed leader, or from a lost file, and must not decide what leaves the bucket later.
-    const bool has_begun_from_bucket = !partition.leads() && partition.log().has_remote_part() &&
-                                       partition.log().local_start_offset() > before.log_end_offset;
-    CHECK(has_begun_from_bucket || now.log_start_offset >= before.log_start_offset,
-          "a log start never falls");
+    CHECK(now.log_start_offset >= before.log_start_offset, "a log start never falls");
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||
               now.log_end_offset >= before.log_end_offset,
           "the log of a leader never shrinks");
