@@ -82,21 +82,21 @@ Job<> LeaderDuties::pass() {
     }
     CO_TRY(co_await continue_from_bucket());
     CO_TRY(co_await follow_log());
-    Status result = co_await apply_retention();
+    x_pass_result = co_await apply_retention();
     const bool is_held = CO_TRY(x_ledger.led_log())->config().is_retention_held;
     if (!is_held) {
-        keep_first_error(result, co_await trim());
+        keep_first_error(x_pass_result, co_await trim());
     }
     if (x_ledger.is_open()) {
-        keep_first_error(result, co_await upload());
+        keep_first_error(x_pass_result, co_await upload());
     }
     if (x_ledger.is_open() && !is_held) {
-        keep_first_error(result, co_await x_ledger.collect());
+        keep_first_error(x_pass_result, co_await x_ledger.collect());
     }
     if (x_ledger.is_open() && !is_held) {
-        keep_first_error(result, co_await give_up());
+        keep_first_error(x_pass_result, co_await give_up());
     }
-    co_return result;
+    co_return std::exchange(x_pass_result, {});
 }
 
 // Once all of the remote part has expired, the retention of the local segments takes over.

@@ -16,6 +16,8 @@ class LeaderDuties {
     bool is_urgent(const log::PartitionLog& log) const;
     // A part that fails does not keep the independent ones from running. Returns the first error.
     Job<> pass();
+    // The first error of the pass that is running. Each further part may wait for the store again.
+    const Status& pass_result() const { return x_pass_result; }
     bool has_followed_cut(const log::PartitionLog& log) const;
     // Whether an empty log must not serve yet, because the bucket may hold earlier records.
     bool awaits_bucket() const;
@@ -40,6 +42,7 @@ class LeaderDuties {
     Catalog& x_catalog;
     Ledger x_ledger;
     std::int32_t x_leader_epoch;
+    Status x_pass_result;
     std::optional<std::uint64_t> x_followed_generation;  // of the log that the manifest fits
     bool x_is_closed = false;                            // the partition has no head any more
 };

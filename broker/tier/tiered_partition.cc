@@ -45,6 +45,10 @@ void TieredPartition::tick() {
         x_pause = {};
         x_problem.clear();
     }
+    if (x_leader && !x_leader->pass_result() &&
+        x_leader->pass_result().error().code != Errc::conflict) {
+        note_problem(x_leader->pass_result().error().message);
+    }
     // Until it has a leader, the settings of the replica may not have been read.
     const Instant now = x_catalog.context().now();
     if (x_pass.size() > 0 || now < x_retry_at || (!partition.leads() && !partition.follows())) {
@@ -86,21 +90,27 @@ void TieredPartition::passed(const Status& status) {
                      : std::clamp(2 * x_pause, kFirstPause,
                                   is_conflict ? std::min<Duration>(pause_max, 2s) : pause_max);
     x_retry_at = now + x_pause;
-    const std::string name = key().id.to_string();
     if (is_conflict) {
-        log_debug("tier", "{}: {}", name, status.error().message);
+        log_debug("tier", "{}: {}", key().id.to_string(), status.error().message);
         return;
     }
     const std::string loss = x_leader ? x_leader->loss() : "";
-    const std::string before = std::exchange(x_problem, status ? loss : status.error().message);
+    note_problem(status ? loss : status.error().message);
+    if (status) {
+        tick_soon();
+    }
+}
+
+// An empty text says that there is no problem any more.
+void TieredPartition::note_problem(std::string problem) {
+    const Instant now = x_catalog.context().now();
+    const std::string name = key().id.to_string();
+    const std::string before = std::exchange(x_problem, std::move(problem));
     if (!x_problem.empty() && (before.empty() || now - x_problem_logged_at > kProblemLoggedEvery)) {
         x_problem_logged_at = now;
         log_limited(LogLevel::error, "tier", now, "{}: {}", name, x_problem);
     } else if (x_problem.empty() && !before.empty()) {
         log_limited(LogLevel::info, "tier", now, "{}: the bucket is in order again", name);
-    }
-    if (status) {
-        tick_soon();
     }
 }
 

@@ -40,6 +40,7 @@ class TieredPartition final : public log::RemotePart,
     void answer(Job<T> job, Done<T> done);
     Job<> pass();
     void passed(const Status& status);
+    void note_problem(std::string problem);
     void tick_soon();
 
     Catalog x_catalog;

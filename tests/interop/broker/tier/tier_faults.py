@@ -96,6 +96,20 @@ def outage(rig):
     rig.passed("the deletions are made up for")
 
 
+def slow_failures(rig):
+    """A deletion and an upload fail in one pass, each after half a minute of retries. The first failure is reported at once."""
+    store = start_minio(rig)
+    site = rig.new_site(store.properties()).start()
+    place = site.create("events", settings=TIERED)
+    site.fill(place)
+    local = site.await_remote(place)
+    store.stop()
+    site.trim(place, local // 2)
+    site.fill(place)
+    site.await_log(f"{place}: .*cannot connect to 127.0.0.1:{store.port}")
+    rig.passed("the log names the cause while the pass goes on")
+
+
 def bad_objects(rig):
     store = start_minio(rig)
     site = rig.new_site(store.properties()).start()
@@ -275,7 +289,7 @@ def neighbors(rig):
         theirs.assert_whole(f"{name}-0")
 
 
-PARTS = [refusals, outage, bad_objects, lost_manifest, lost_only_disk, damage_is_not_uploaded, damage_is_repaired_first,
+PARTS = [refusals, outage, slow_failures, bad_objects, lost_manifest, lost_only_disk, damage_is_not_uploaded, damage_is_repaired_first,
          repair_from_bucket, different_urls, missing_mount, neighbors]
 
 if __name__ == "__main__":
