@@ -63,10 +63,17 @@ EpollLoop::EpollLoop()
 
 EpollLoop::~EpollLoop() {
     // Tasks that never ran may hold streams and timers of this loop: they go while it is whole.
-    x_turn_end.clear();
-    x_posted_here.clear();
-    const std::lock_guard lock(x_mutex);
-    x_posted_elsewhere.clear();
+    // What they hold may post further tasks as it goes, so each list is taken out first.
+    for (bool has_dropped = true; has_dropped;) {
+        std::unique_lock lock(x_mutex);
+        const std::array lists{std::exchange(x_turn_end, {}), std::exchange(x_posted_here, {}),
+                               std::exchange(x_posted_elsewhere, {})};
+        lock.unlock();
+        has_dropped = x_timers.size() > 0 || !std::ranges::all_of(lists, &std::vector<Task>::empty);
+        while (const auto due = x_timers.next()) {
+            x_timers.take_due(*due);
+        }
+    }
 }
 
 void EpollLoop::read_clocks() {

@@ -231,6 +231,37 @@ TEST_CASE("a backlog is served once in each turn, and learns whether the loop is
     REQUIRE(backlog.turns.size() == served);
 }
 
+TEST_CASE("what a task holds may use the loop when the loop ends before the task has run") {
+    constexpr int kEach = 20;
+    const auto tasks_alive = std::make_shared<int>(0);
+    int released = 0;
+    {
+        EpollLoop loop;
+        SECTION("the loop has never run") {}
+        SECTION("the loop has run on this thread") {
+            loop.run_turn(0ms);
+        }
+        const auto task_with_client = [&] {
+            const TimerId timer = loop.run_after(60s, [tasks_alive] {});
+            const std::shared_ptr<void> client(nullptr, [&, timer](void*) {
+                loop.cancel(timer);
+                loop.post([tasks_alive] {});
+                loop.at_turn_end([tasks_alive] {});
+                loop.run_after(60s, [tasks_alive] {});
+                ++released;
+            });
+            return [client] {};
+        };
+        for (int i = 0; i < kEach; ++i) {
+            loop.post(task_with_client());
+            loop.at_turn_end(task_with_client());
+            loop.run_after(60s, task_with_client());
+        }
+    }
+    REQUIRE(released == 3 * kEach);
+    REQUIRE(tasks_alive.use_count() == 1);
+}
+
 TEST_CASE("run returns the code given to stop") {
     EpollLoop loop;
     loop.post([&] { loop.stop(7); });
