@@ -152,6 +152,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.meddle = lambda call: None
         self.calls = []
         self.watches = set()
+        self.endings = 0  # calls of end_watches
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def send(self, call):
@@ -160,6 +161,8 @@ class Proxy(http.server.ThreadingHTTPServer):
         return connection
 
     def end_watches(self):
+        """Also those that have passed meddle and are still being handed on."""
+        self.endings += 1
         for watch in list(self.watches):
             with contextlib.suppress(OSError):
                 watch.shutdown(socket.SHUT_RDWR)
@@ -173,9 +176,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def handle_any(self):
         call = Call(self.command, self.path, self.rfile.read(int(self.headers.get("content-length", 0))), self.headers.get("content-type", ""))
         self.server.calls.append(call)
+        endings = self.server.endings
         instead = self.server.meddle(call)
         if instead is None:
-            self.hand_on(call)
+            self.hand_on(call, endings)
         elif instead != Proxy.DROP:
             self.begin(instead[0], *instead[2:])
             self.wfile.write(instead[1])
@@ -186,12 +190,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
 
-    def hand_on(self, call):
+    def hand_on(self, call, endings):
         with contextlib.closing(self.server.send(call)) as upstream:
             link = upstream.sock
             if call.is_watch:
                 self.server.watches.add(link)
             try:
+                if call.is_watch and endings != self.server.endings:
+                    return
                 answer = upstream.getresponse()
                 self.begin(answer.status)
                 while piece := answer.read1(65536):

@@ -34,6 +34,7 @@ class Faults:
         self.api.create_cluster("demo", brokers=3)
         self.add_topic("orders")
         self.api.wait_settled()
+        self.watch_count = len(self.proxy.watches)
         self.sent = []
         self.use()
 
@@ -117,6 +118,12 @@ class Faults:
         def holder():
             return self.api.get("leases", "millrace-operator")["spec"]["holderIdentity"]
 
+        def is_idle():
+            """With a watch missing, every pass writes again what the cache does not show yet."""
+            return len(self.proxy.watches) >= self.watch_count and not self.operator.metric("queue_keys", 'state="in_work"')
+
+        # No Lease stops a write that was decided before the freeze.
+        eventually(is_idle, READY_SECONDS, 0.1, what="the first operator is idle")
         first = holder()
         frozen, self.operator = self.operator, self.installed.operator()
         frozen.send_signal(signal.SIGSTOP)
