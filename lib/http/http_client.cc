@@ -20,8 +20,6 @@ constexpr unsigned kCancellerThreads = 2;
 
 // One call under way, seen from the loop and from its thread.
 struct Call {
-    HttpClient::ResponseCallback then;  // loop only
-    HttpClient::LineCallback on_line;   // loop only
     HttpCancellation cancellation;
 
     // Bytes of lines that the thread has posted and the loop has not seen.
@@ -50,13 +48,18 @@ struct Call {
     }
 };
 
-using Calls = std::map<std::uint64_t, std::shared_ptr<Call>>;
+// The owner's side of a call. No thread holds it, because what the callbacks hold belongs to the loop.
+struct Owner {
+    HttpClient::ResponseCallback then;
+    HttpClient::LineCallback on_line;
+    std::shared_ptr<Call> call;
+};
 
 // What tasks on the loop look at.
 struct Registry {
-    Calls calls;           // whose owner still listens
-    Calls running;         // that a thread has or will have, given up or not
-    unsigned streams = 0;  // with a thread, given up or not
+    std::map<std::uint64_t, std::shared_ptr<Owner>> calls;   // whose owner still listens
+    std::map<std::uint64_t, std::shared_ptr<Call>> running;  // that a thread has or will have
+    unsigned streams = 0;                                    // with a thread, given up or not
 };
 
 class ThreadHttpClient final : public HttpClient {
@@ -70,8 +73,8 @@ class ThreadHttpClient final : public HttpClient {
           x_cancellers(kCancellerThreads, SIZE_MAX) {}
 
     ~ThreadHttpClient() override {
-        x_registry->calls.clear();
-        const Calls running = std::exchange(x_registry->running, {});
+        const auto owners = std::exchange(x_registry->calls, {});
+        const auto running = std::exchange(x_registry->running, {});
         for (const auto& [number, call] : running) {
             call->abandon();
         }
@@ -87,7 +90,7 @@ class ThreadHttpClient final : public HttpClient {
     ThreadHttpClient& operator=(const ThreadHttpClient&) = delete;
 
     void request(HttpRequest request, ResponseCallback then) override {
-        const auto [number, call] = add_call(std::move(then));
+        const auto [number, call] = add_call(std::move(then), nullptr);
         const bool queued = x_requesters.submit([this, number, call, request = std::move(request)] {
             end_on_loop(number, x_connections.request(request, call->cancellation), false);
         });
@@ -105,17 +108,18 @@ class ThreadHttpClient final : public HttpClient {
         if (found.empty()) {
             return;
         }
-        found.mapped()->abandon();
+        found.mapped()->call->abandon();
         x_cancellers.submit(
-            [call = found.mapped()] { call->cancellation.interrupt_until_ended(); });
+            [call = found.mapped()->call] { call->cancellation.interrupt_until_ended(); });
     }
 
  private:
-    std::pair<std::uint64_t, std::shared_ptr<Call>> add_call(ResponseCallback then) {
+    std::pair<std::uint64_t, std::shared_ptr<Call>> add_call(ResponseCallback then,
+                                                             LineCallback on_line) {
         auto call = std::make_shared<Call>();
-        call->then = std::move(then);
         const std::uint64_t number = x_next_number++;
-        x_registry->calls.emplace(number, call);
+        x_registry->calls.emplace(
+            number, std::make_shared<Owner>(Owner{std::move(then), std::move(on_line), call}));
         x_registry->running.emplace(number, call);
         return {number, std::move(call)};
     }
@@ -141,11 +145,11 @@ class ThreadHttpClient final : public HttpClient {
                 if (found == registry->calls.end()) {
                     return;
                 }
-                const std::shared_ptr<Call> call = found->second;
-                call->on_line(line);
+                const std::shared_ptr<Owner> owner = found->second;
+                owner->on_line(line);
             }
             if (const auto found = registry->calls.find(number); found != registry->calls.end()) {
-                found->second->make_room(bytes);
+                found->second->call->make_room(bytes);
             }
         });
     }
@@ -184,8 +188,7 @@ class ThreadHttpStream final : public HttpStream {
 
 std::unique_ptr<HttpStream> ThreadHttpClient::stream(HttpRequest request, LineCallback on_line,
                                                      ResponseCallback on_end) {
-    const auto [number, call] = add_call(std::move(on_end));
-    call->on_line = std::move(on_line);
+    const auto [number, call] = add_call(std::move(on_end), std::move(on_line));
     if (x_registry->streams >= x_options.streams_max) {
         end_on_loop(number, fail(Errc::busy, "too many HTTP streams"), false);
     } else {

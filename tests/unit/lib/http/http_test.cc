@@ -242,6 +242,20 @@ TEST_CASE_METHOD(HttpFixture,
     REQUIRE_FALSE(open->write("x"));
 }
 
+TEST_CASE_METHOD(HttpFixture, "the threads of the client never hold the callbacks of a call") {
+    std::shared_ptr<HttpResponder> open;
+    serve([&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
+        responder->begin_stream(200, {});
+        open = responder;
+    });
+    const auto of_the_loop = std::make_shared<int>(0);
+    auto stream = client->stream(
+        {}, [of_the_loop](std::string_view) {}, [of_the_loop](const Result<HttpResponse>&) {});
+    run_until(loop, [&] { return open != nullptr; });
+    stream.reset();
+    REQUIRE(of_the_loop.use_count() == 1);
+}
+
 TEST_CASE_METHOD(HttpFixture, "a stream may be ended by one of its lines") {
     serve([](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
         responder->begin_stream(200, {});
