@@ -79,6 +79,13 @@ const Lineage& best_lineage(const Manifest& manifest, const log::LeaderEpochs& e
     return *best;
 }
 
+bool has_same_past(const Lineage& lineage, const log::LeaderEpochs& epochs, std::int64_t offset) {
+    const std::int32_t epoch = epochs.epoch_at(offset);
+    return epoch >= 0 && offset <= lineage.end() &&
+           (lineage.epochs.epoch_at(offset) == epoch ||
+            lineage.epochs.epoch_at(offset - 1) == epoch);
+}
+
 std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epochs,
                          std::int64_t log_end) {
     std::int64_t end = 0;
@@ -119,8 +126,13 @@ void trim_front(Lineage& lineage, std::int64_t start, SegmentSpan page) {
     if (start <= lineage.start) {
         return;
     }
-    // The epoch of the last deleted record stays, because it tells which logs the deletion concerns.
-    lineage.epochs.truncate_start(std::min(start, lineage.end()) - 1);
+    // The last epochs of the deleted records stay, because they tell which logs the deletion concerns.
+    constexpr std::ptrdiff_t kDeletedEpochsMax = 64;
+    const std::vector<log::EpochStart>& epochs = lineage.epochs.entries();
+    const auto live = std::ranges::lower_bound(epochs, start, {}, &log::EpochStart::start_offset);
+    if (live - epochs.begin() > kDeletedEpochsMax) {
+        lineage.epochs.truncate_start((live - kDeletedEpochsMax)->start_offset);
+    }
     const bool splits_page = page_inside(lineage, start) != nullptr;
     const auto is_below = [start](const Extent& extent) { return extent.end_offset <= start; };
     std::erase_if(lineage.pages, is_below);

@@ -92,7 +92,7 @@ TEST_CASE("Trimming keeps the segment that holds the start, and counts what is l
     REQUIRE(lineage.segment_count() == 297);
     REQUIRE(lineage.bytes() == 29'700);
     REQUIRE(paged.live().front().base_offset == 30);
-    REQUIRE(lineage.epochs.entries() == epochs_of({{2, 34}}).entries());
+    REQUIRE(lineage.epochs.entries() == epochs_of({{1, 0}, {2, 25}}).entries());
     trim_front(lineage, 2560, {});
     REQUIRE(lineage.pages.empty());
     REQUIRE(lineage.segment_count() == 44);
@@ -199,6 +199,38 @@ TEST_CASE("The start of a lineage that was set aside is a deletion only of the s
     REQUIRE(expired_end(manifest, epochs_of({{1, 0}, {7, 20}}), 200) <= 20);
     manifest.set_aside[0].may_return = false;
     REQUIRE(expired_end(manifest, epochs_of({{1, 0}, {2, 25}}), start) == 0);
+}
+
+TEST_CASE("A log that ends in an earlier epoch learns that its records were deleted") {
+    Manifest manifest{.set_aside = {lineage_of(10)}};
+    trim_front(manifest.set_aside[0], GENERATE(40, 100), {});
+    REQUIRE(expired_end(manifest, epochs_of({{1, 0}}), 20) == 20);
+    REQUIRE(expired_end(manifest, epochs_of({{1, 0}}), 30) == 25);
+}
+
+TEST_CASE("A lineage keeps a limited number of epochs below its start") {
+    Lineage lineage;
+    log::LeaderEpochs epochs;
+    for (std::int32_t i = 0; i < 200; ++i) {
+        epochs.assign(i, i);
+        append_segment(lineage, {{i, i + 1, 100, i, i}, {i, i, 1}}, epochs);
+    }
+    trim_front(lineage, 190, {});
+    REQUIRE(lineage.epochs.entries().front() == log::EpochStart{126, 126});
+    REQUIRE(lineage.epochs.latest() == 199);
+}
+
+TEST_CASE("Only a shared epoch shows that a log had the records of a lineage") {
+    const Lineage lineage = lineage_of(10);
+    REQUIRE(has_same_past(lineage, epochs_of({{1, 20}}), 20));
+    REQUIRE(has_same_past(lineage, epochs_of({{1, 25}}), 25));
+    REQUIRE(has_same_past(lineage, epochs_of({{2, 25}}), 25));
+    REQUIRE(has_same_past(lineage, epochs_of({{2, 100}}), 100));
+    // An unclean leader has used these offsets again, or may have.
+    REQUIRE_FALSE(has_same_past(lineage, epochs_of({{1, 26}}), 26));
+    REQUIRE_FALSE(has_same_past(lineage, epochs_of({{2, 101}}), 101));
+    REQUIRE_FALSE(has_same_past(lineage, {}, 50));
+    REQUIRE_FALSE(has_same_past({.start = 60}, {}, 50));
 }
 
 TEST_CASE("A deposed leader can neither commit nor take over again") {
