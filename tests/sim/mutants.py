@@ -52,11 +52,13 @@ def check(mutants):
 
 
 class Build:
-    """The build compiles the files of a module together. A mutant needs them apart, so its neighbors are compiled once, into `scratch`."""
+    """The build compiles the files of a module together. A mutant needs its file apart, so its neighbors are compiled once, into `scratch`:
+    singly if they have mutants too, and otherwise together."""
 
-    def __init__(self, directory, scratch):
+    def __init__(self, directory, scratch, mutants):
         self.directory = pathlib.Path(directory).resolve()
         self.scratch = scratch
+        self.mutated_files = {SOURCE / mutant["file"] for mutant in mutants}
         self.units = {}  # for each source file: the compiler's input, its command, and the source files that are in it
         for entry in json.loads((self.directory / "compile_commands.json").read_text()):
             unit = pathlib.Path(entry["file"])
@@ -70,17 +72,24 @@ class Build:
         words[words.index("-o") + 1] = str(output)
         self.run([*words, *options])
 
-    def neighbors(self, mutant):
-        original = SOURCE / mutant["file"]
-        return [file for file in self.units[original][2] if file != original]
+    def neighbors(self, original):
+        """The other files of its unit, in groups that make one object each."""
+        others = [file for file in self.units[original][2] if file != original]
+        plain = tuple(file for file in others if file not in self.mutated_files)
+        return [(file,) for file in others if file in self.mutated_files] + ([plain] if plain else [])
 
-    def object_of(self, file):
-        return self.scratch / ("_".join(file.relative_to(SOURCE).parts) + ".o")
+    def object_of(self, group):
+        return self.scratch / ("_".join(group[0].relative_to(SOURCE).parts) + ".o")
 
-    def compile_neighbors(self, mutants, pool):
-        files = sorted({file for mutant in mutants for file in self.neighbors(mutant)})
-        print(f"Compiling {len(files)} files singly", flush=True)
-        list(pool.map(lambda file: self.compile(file, file, self.object_of(file), "-w", "-g0"), files))
+    def compile_group(self, group):
+        source = self.object_of(group).with_suffix("")
+        source.write_text("".join(f'#include "{file}"\n' for file in group))
+        self.compile(group[0], source, self.object_of(group), "-w", "-g0")
+
+    def compile_neighbors(self, pool):
+        groups = sorted({group for original in self.mutated_files for group in self.neighbors(original)})
+        print(f"Compiling the neighbors of the mutants into {len(groups)} objects", flush=True)
+        list(pool.map(self.compile_group, groups))
 
     def compile_mutant(self, mutant, folder):
         """Returns the objects that replace those of the build."""
@@ -88,7 +97,7 @@ class Build:
         source, output = folder / original.name, folder / "mutant.o"
         source.write_text(mutated(mutant))
         self.compile(original, source, output, *QUICKLY)
-        return [output, *map(self.object_of, self.neighbors(mutant))]
+        return [output, *map(self.object_of, self.neighbors(original))]
 
     def link(self, test, objects, folder):
         """The objects come before the libraries, so that the linker does not look for the originals there."""
@@ -165,7 +174,7 @@ def run(mutants, build, jobs):
 
     killed = 0
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        build.compile_neighbors(mutants, pool)
+        build.compile_neighbors(pool)
         for done, (is_killed, line) in enumerate(pool.map(judge, mutants), 1):
             killed += is_killed
             print(f"[{done}/{len(mutants)}] {line}", flush=True)
@@ -205,7 +214,7 @@ def main():
         print(*sorted({test[0] for mutant in wanted for test in tests_of(mutant)}))
         return 0
     with tempfile.TemporaryDirectory(prefix="mutants-") as scratch:
-        return run(wanted, Build(given.build, pathlib.Path(scratch)), given.jobs)
+        return run(wanted, Build(given.build, pathlib.Path(scratch), wanted), given.jobs)
 
 
 if __name__ == "__main__":
