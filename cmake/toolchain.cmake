@@ -57,6 +57,11 @@ else()
     "SHELL:-mllvm -regalloc=fast" "SHELL:-mllvm -optimize-regalloc=false")
 endif()
 
+# The quick instruction selector gives every variable a place of its own on the stack. Lightly optimized code that recurses deeply on
+# its input links this afterwards.
+add_library(millrace_small_frames INTERFACE)
+target_compile_options(millrace_small_frames INTERFACE "SHELL:-mllvm -fast-isel=false")
+
 # For modules that report errors as values and contain no try block. They are compiled without the code that runs
 # destructors while an exception passes, which makes them smaller and quicker to compile. An exception from a library still reaches its
 # handler in main. -fignore-exceptions itself would not match the shared precompiled headers.
