@@ -31,8 +31,9 @@ SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
 # The unit tests of the log run and replay a journal, and those of the handlers drive queues and fetchers.
 ALSO_TESTED_BY = {"broker/journal": "broker/log", "broker/queue": "broker/api", "broker/replica": "broker/api"}
-SEEDS = ["--abort", "--first", "1", "--seeds", "60"]
-STAGED_SEEDS = ["--abort", "--repeated", "0", "--first", "1", "--seeds", "12"]  # each goes through several stages
+SEEDS = [["--abort", "--first", "1", "--seeds", "60"]]
+# These go through several stages and are slow. They run singly, so that only the one that fails is repeated without the mutant.
+STAGED_SEEDS = [["--abort", "--repeated", "0", "--first", str(seed), "--seeds", "1"] for seed in range(1, 13)]
 STAGED_WORLDS = {"--link", "--tier", "--backup", "--registry"}
 
 
@@ -135,7 +136,7 @@ def tests_of(mutant):
     tested = next((str(folder) for folder in path.parents if str(folder) in unit_test_programs()), None)
     unit_tests = [(unit_test_programs()[module], "--abort") for module in filter(None, [tested, ALSO_TESTED_BY.get(tested)])]
     world = mutant.get("world") or mutant.get("fallback_world") or WORLDS.get(path.parts[0])
-    simulator = [(SIMULATOR, *world, *(STAGED_SEEDS if STAGED_WORLDS.intersection(world) else SEEDS))] if world else []
+    simulator = [(SIMULATOR, *world, *seeds) for seeds in (STAGED_SEEDS if STAGED_WORLDS.intersection(world) else SEEDS)] if world else []
     return simulator if "world" in mutant else [*unit_tests, *simulator]
 
 
@@ -151,8 +152,9 @@ def killer_of(mutant, build):
     with tempfile.TemporaryDirectory(prefix="mutant-") as name:
         folder = pathlib.Path(name)
         objects = build.compile_mutant(mutant, folder)
+        linked = functools.cache(lambda program: build.link(program, objects, folder))
         for test in tests_of(mutant):
-            if notices(build.link(test[0], objects, folder), *test[1:]):
+            if notices(linked(test[0]), *test[1:]):
                 if fails_without_mutant(build, test):
                     raise RuntimeError(f"{' '.join(test)} fails without the mutant too")
                 return test[0]
