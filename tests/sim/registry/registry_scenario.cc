@@ -6,6 +6,7 @@
 #include "registry/server/server.h"
 #include "tests/sim/link/linked_sites.h"
 #include "tests/sim/registry/callers.h"
+#include "tests/sim/registry/rival_writers.h"
 
 namespace millrace::sim::schemas {
 namespace {
@@ -93,6 +94,18 @@ class Registry {
         });
     }
 
+    // The topic is created here, because the brokers of some seeds refuse the usual timestamps.
+    Status check_fence(link::SiteAdmin& admin) {
+        const registry::Options options{.bootstrap = x_site.bootstrap()};
+        TRY(x_sites.eventually("the rivals have a topic", [&]() -> Status {
+            TRY(admin.create_topic(options.topic, 1));
+            return admin.set_topic_setting(options.topic, "cleanup.policy", "compact");
+        }));
+        x_site.start_client(x_site.name() + "-rivals",
+                            rival_writers(x_world, options, x_fence_check));
+        return x_sites.eventually("a deposed writer is refused", [&] { return x_fence_check; });
+    }
+
     RegistryWorkload workload;
     int failovers = 0;
     std::size_t faults = 0;
@@ -150,6 +163,7 @@ class Registry {
     World& x_world;
     link::Site& x_site;
     std::deque<Faults> x_schedules;  // events of the world refer to them
+    Status x_fence_check = fail(Errc::busy, "it has got no answer");
 };
 
 // The source goes on giving out ids that the copy never sees.
@@ -176,7 +190,8 @@ Status run_stages(link::LinkedSites& sites, IdHistory& ids, Registry& source, Re
     TRY(sites.order(sites.order_of(kafka::LinkAction::failover)));
     TRY(source.audit());
     TRY(copy.fail_over(failovers / 5));
-    return copy.audit();
+    TRY(copy.audit());
+    return source.check_fence(sites.source().admin);
 }
 
 }  // namespace
