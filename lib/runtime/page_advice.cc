@@ -22,7 +22,8 @@ void advise(const File& file, std::uint64_t offset, std::uint64_t bytes, int adv
 bool is_resident(int descriptor, int flags, std::uint64_t offset, std::uint64_t bytes) {
     const auto page_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
     bytes += offset % page_bytes;
-    void* const mapped = ::mmap(nullptr, bytes, PROT_NONE, flags, descriptor,
+    // Nothing is read, but qemu-user refuses mincore for a mapping that is not readable.
+    void* const mapped = ::mmap(nullptr, bytes, PROT_READ, flags, descriptor,
                                 static_cast<off_t>(offset - offset % page_bytes));
     if (mapped == MAP_FAILED) {
         return false;
