@@ -79,13 +79,6 @@ const Lineage& best_lineage(const Manifest& manifest, const log::LeaderEpochs& e
     return *best;
 }
 
-bool has_same_past(const Lineage& lineage, const log::LeaderEpochs& epochs, std::int64_t offset) {
-    const std::int32_t epoch = epochs.epoch_at(offset);
-    return epoch >= 0 && offset <= lineage.end() &&
-           (lineage.epochs.epoch_at(offset) == epoch ||
-            lineage.epochs.epoch_at(offset - 1) == epoch);
-}
-
 std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epochs,
                          std::int64_t log_end) {
     std::int64_t end = 0;

@@ -28,10 +28,6 @@ std::int64_t agreed_end(const Lineage& lineage, const log::LeaderEpochs& epochs,
 const Lineage& best_lineage(const Manifest& manifest, const log::LeaderEpochs& epochs,
                             std::int64_t log_end);
 
-// Whether a shared epoch proves that a log had the records of the lineage below the offset. Unlike
-// for agreed_end, an unknown epoch proves nothing.
-bool has_same_past(const Lineage& lineage, const log::LeaderEpochs& epochs, std::int64_t offset);
-
 // The offset below which earlier leaders have deleted the records of a log, as far as the lineages
 // that were set aside tell; 0 if they do not. An expired lineage keeps its end and its epochs for this.
 std::int64_t expired_end(const Manifest& manifest, const log::LeaderEpochs& epochs,

@@ -16,18 +16,6 @@ std::unexpected<Error> no_head() {
     return fail(Errc::conflict, "the partition has no manifest yet");
 }
 
-// The offset below which this replica knows of an order to delete the records of the lineage, or 0.
-// Its leader may not know: a deposed leader raises its start alone. A start at the first segment of
-// an unmarked log proves no order, because a lost mark has the same effect. The followers of a mirror
-// go back with their leader.
-std::int64_t ordered_start(const log::PartitionLog& log, const bucket::Lineage& lineage) {
-    const std::int64_t start = log.log_start_offset();
-    const bool is_ordered = log::is_marked_as_tiered(log) || start > log.ends().first_segment;
-    const bool is_kept = is_ordered && log.config().mirror == log::MirrorRole::none &&
-                         bucket::has_same_past(lineage, log.epochs(), start);
-    return is_kept ? start : 0;
-}
-
 }  // namespace
 
 void ReplicaDuties::want_start(std::int64_t leader_start, std::int64_t leader_local_start) {
@@ -68,8 +56,7 @@ Job<> ReplicaDuties::start_from_bucket(WantedStart wanted) {
     }
     Bytes snapshot = CO_TRY(co_await x_catalog.context().cache.state(x_catalog.place_of(*base)));
     replica::Partition& partition = *CO_TRY(x_catalog.partition());
-    const std::int64_t start =
-        std::max({wanted.start, lineage.start, ordered_start(partition.log(), lineage)});
+    const std::int64_t start = std::max(wanted.start, lineage.start);
     if (!partition.follows() || partition.leadership().leader_epoch != wanted.leader_epoch ||
         partition.log().log_end_offset() >= std::min(base->end_offset, wanted.local_start) ||
         start > base->end_offset) {

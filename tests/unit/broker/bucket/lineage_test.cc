@@ -220,19 +220,6 @@ TEST_CASE("A lineage keeps a limited number of epochs below its start") {
     REQUIRE(lineage.epochs.latest() == 199);
 }
 
-TEST_CASE("Only a shared epoch shows that a log had the records of a lineage") {
-    const Lineage lineage = lineage_of(10);
-    REQUIRE(has_same_past(lineage, epochs_of({{1, 20}}), 20));
-    REQUIRE(has_same_past(lineage, epochs_of({{1, 25}}), 25));
-    REQUIRE(has_same_past(lineage, epochs_of({{2, 25}}), 25));
-    REQUIRE(has_same_past(lineage, epochs_of({{2, 100}}), 100));
-    // An unclean leader has used these offsets again, or may have.
-    REQUIRE_FALSE(has_same_past(lineage, epochs_of({{1, 26}}), 26));
-    REQUIRE_FALSE(has_same_past(lineage, epochs_of({{2, 101}}), 101));
-    REQUIRE_FALSE(has_same_past(lineage, {}, 50));
-    REQUIRE_FALSE(has_same_past({.start = 60}, {}, 50));
-}
-
 TEST_CASE("A deposed leader can neither commit nor take over again") {
     const Manifest manifest{.current = lineage_of(3)};
     const Stamp former{4, 1, 9};
