@@ -112,6 +112,8 @@ add_test(NAME sim/tier_expired_lineage COMMAND sim_test --tier unclean-election 
 add_test(NAME sim/tier_lower_start COMMAND sim_test --tier unclean-election --seed 1044)
 # In this seed the leader's local retention overtakes a replica that has just begun from the bucket.
 add_test(NAME sim/tier_overtaken_replica COMMAND sim_test --tier new-replica --seed 515802143442)
+# In this seed a deposed leader raises its log start, and then begins from the bucket.
+add_test(NAME sim/tier_leaders_start COMMAND sim_test --tier pages --seed 515802143449)
 # In this seed a follower begins within a batch, and its leader has lost the log start in a crash.
 add_test(NAME sim/start_within_batch COMMAND sim_test --backup window --seed 1006)
 # In this seed a follower registers late and starts its logs anew, which is not a retention check.

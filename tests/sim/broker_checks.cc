@@ -1,6 +1,7 @@
 #include "tests/sim/broker_checks.h"
 
 #include "broker/drivers/transaction_service.h"
+#include "broker/log/partition/local_part.h"
 #include "broker/metadata/history.h"
 #include "lib/base/check.h"
 
@@ -33,7 +34,7 @@ void BrokerChecks::check_cores() const {
     }
 }
 
-void BrokerChecks::look(const std::set<std::string>& rewinding) {
+void BrokerChecks::look(const ReplicaChecks& replicas) {
     CHECK(x_node.controller_epoch() >= x_controller_epoch,
           "requests of old controllers are refused");
     x_controller_epoch = x_node.controller_epoch();
@@ -63,7 +64,7 @@ void BrokerChecks::look(const std::set<std::string>& rewinding) {
         const std::pair key(topic_id ? topic_id->to_string() : partition->id().topic,
                             partition->id().partition.value());
         if (const auto before = x_seen.find(key); before != x_seen.end()) {
-            compare(*partition, before->second, now, rewinding.contains(partition->id().topic));
+            compare(*partition, before->second, now, replicas);
         }
         seen.emplace(key, now);
     }
@@ -71,7 +72,7 @@ void BrokerChecks::look(const std::set<std::string>& rewinding) {
 }
 
 void BrokerChecks::compare(const Partition& partition, const Seen& before, const Seen& now,
-                           bool may_rewind) {
+                           const ReplicaChecks& replicas) {
     const Leadership& old = before.leadership;
     const Leadership& latest = now.leadership;
     // A replica that has left and come back between two looks begins anew.
@@ -89,11 +90,23 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
     const bool told_both = old.leader >= 0 && latest.leader >= 0;
     CHECK(!told_both || latest.leader_epoch > old.leader_epoch || latest.leader == old.leader,
           "a leader epoch has one leader");
-    if (may_rewind) {
+    if (replicas.rewinding().contains(partition.id().topic)) {
         return;
     }
     CHECK(now.high_watermark >= before.high_watermark, "a high watermark never falls");
-    CHECK(now.log_start_offset >= before.log_start_offset, "a log start never falls");
+    if (now.log_start_offset < before.log_start_offset) {
+        // A follower that begins from the bucket drops its log and takes its leader's start, as in
+        // Kafka. That start is lower if the follower raised its own as a deposed leader.
+        const bool began_from_bucket =
+            (!partition.leads() || latest.leader_epoch > old.leader_epoch) &&
+            broker::log::is_marked_as_tiered(partition.log()) &&
+            partition.log().ends().first_segment > before.log_end_offset;
+        CHECK(began_from_bucket, "a log start falls only when a follower begins from the bucket");
+        const auto lowest =
+            replicas.lowest_leader_start(partition, old.leader_epoch, latest.leader_epoch);
+        CHECK(lowest && now.log_start_offset >= *lowest,
+              "a log start never falls below that of the leader");
+    }
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||
               now.log_end_offset >= before.log_end_offset,
           "the log of a leader never shrinks");

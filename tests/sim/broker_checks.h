@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 
 #include "broker/replica/partition.h"
 #include "broker/server/node.h"
+#include "tests/sim/replica_checks.h"
 
 namespace millrace::sim {
 
@@ -17,9 +17,9 @@ class BrokerChecks {
     explicit BrokerChecks(broker::server::Node& node) : x_node(node) {}
 
     // Both end the process with a message when something does not hold: of the cores after each turn of the loop, and of what has
-    // happened since the last look. The offsets of the topics in `rewinding` may fall.
+    // happened since the last look. The offsets of the topics that `replicas` names as rewinding may fall.
     void check_cores() const;
-    void look(const std::set<std::string>& rewinding);
+    void look(const ReplicaChecks& replicas);
 
  private:
     struct Seen {
@@ -29,7 +29,7 @@ class BrokerChecks {
         std::int64_t log_end_offset = 0;
     };
     static void compare(const broker::replica::Partition& partition, const Seen& before,
-                        const Seen& now, bool may_rewind);
+                        const Seen& now, const ReplicaChecks& replicas);
 
     broker::server::Node& x_node;
     std::int32_t x_controller_epoch = 0;

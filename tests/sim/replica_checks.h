@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -42,6 +43,10 @@ class ReplicaChecks {
     // The history of the cluster is set back, so leader epochs and offsets come again.
     void end() { x_has_ended = true; }
 
+    // The lowest log start that a leader of the tiered partition had in an epoch from `first` to `last`.
+    std::optional<std::int64_t> lowest_leader_start(const broker::replica::Partition& partition,
+                                                    std::int32_t first, std::int32_t last) const;
+
     std::size_t elections() const { return x_leaders.size(); }
 
  private:
@@ -67,6 +72,7 @@ class ReplicaChecks {
     std::map<Key, std::map<std::int64_t, Batch>> x_committed;        // by base offset
     std::map<std::string, std::map<Key, std::int64_t>> x_seen;       // up to which offset
     std::map<std::pair<Key, std::int32_t>, std::int32_t> x_leaders;  // by leader epoch
+    std::map<std::pair<Key, std::int32_t>, std::int64_t> x_first_starts;  // of tiered leaders
 };
 
 }  // namespace millrace::sim
