@@ -75,6 +75,16 @@ COMPARISONS = {
     "coordinators": [
         Line("durable sets per second", COORDINATORS, "set/s"),
         Line("CPU for each, µs", COORDINATORS, "set, cpu us")],
+    "features": [
+        Line("a new follower catches up: MB per second", "link, catching up", "follower: MB/s"),
+        Line("a link catches up: MB per second", "link, catching up", "link: MB/s"),
+        Line("10,000 idle mirror partitions: % of a core on the source", "link, idle", "the source, % of a core"),
+        Line("produce p99 without tiering, ms", "tier, producing", "p99 without tiering, ms"),
+        Line("produce p99 beside uploads, ms", "tier, producing", "p99 beside uploads, ms"),
+        Line("the hold of a cut with 1,000 partitions: p99, ms", "backup, many partitions", "1,000 partitions: hold, p99 ms"),
+        Line("a restore of 10,000 partitions, s", "backup, many partitions", "10,000 partitions: restore, s"),
+        Line("top rate of three brokers with a backup, MB per second", "backup, full rate", "with a backup, MB/s"),
+        Line("100,000 schemas: look-ups by text per second", "registry, 100,000 schemas", "look-ups by text per second")],
 }
 HEADLINES = [
     Line("start of an empty broker, ms", "broker idle", "start ms"),
