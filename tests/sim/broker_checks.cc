@@ -52,8 +52,8 @@ void BrokerChecks::look(const ReplicaChecks& replicas) {
     std::map<std::pair<std::string, std::int32_t>, Seen> seen;
     for (const Partition* partition : x_node.replicas()->all()) {
         const broker::log::PartitionLog& log = partition->log();
-        const Seen now{partition->leadership(), log.log_start_offset(), log.high_watermark(),
-                       log.log_end_offset()};
+        Seen now{partition->leadership(), log.log_start_offset(), log.high_watermark(),
+                 log.log_end_offset()};
         CHECK(
             now.log_start_offset <= now.high_watermark && now.high_watermark <= now.log_end_offset,
             "log start <= high watermark <= log end");
@@ -65,6 +65,10 @@ void BrokerChecks::look(const ReplicaChecks& replicas) {
                             partition->id().partition.value());
         if (const auto before = x_seen.find(key); before != x_seen.end()) {
             compare(*partition, before->second, now, replicas);
+            const Seen& old = before->second;
+            now.start_epoch = now.log_start_offset == old.log_start_offset
+                                  ? old.start_epoch
+                                  : old.leadership.leader_epoch;
         }
         seen.emplace(key, now);
     }
@@ -100,12 +104,14 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
         const bool began_from_bucket =
             (!partition.leads() || latest.leader_epoch > old.leader_epoch) &&
             broker::log::is_marked_as_tiered(partition.log()) &&
-            partition.log().ends().first_segment > before.log_end_offset;
+            partition.log().ends().first_segment > before.high_watermark;
         CHECK(began_from_bucket, "a log start falls only when a follower begins from the bucket");
+        CHECK(before.start_epoch < latest.leader_epoch,
+              "a log start never falls in the leader epoch in which it rose");
         const auto lowest =
             replicas.lowest_leader_start(partition, old.leader_epoch, latest.leader_epoch);
         CHECK(lowest && now.log_start_offset >= *lowest,
-              "a log start never falls below that of the leader");
+              "a log start never falls below the first one of the leader");
     }
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||
               now.log_end_offset >= before.log_end_offset,

@@ -27,6 +27,7 @@ class BrokerChecks {
         std::int64_t log_start_offset = 0;
         std::int64_t high_watermark = 0;
         std::int64_t log_end_offset = 0;
+        std::int32_t start_epoch = -1;  // the leader epoch in which the start last moved, if known
     };
     static void compare(const broker::replica::Partition& partition, const Seen& before,
                         const Seen& now, const ReplicaChecks& replicas);
