@@ -73,8 +73,8 @@ class HttpDelayingProxy(DelayingProxy):
             due = None  # of the response; None between requests
             while True:
                 if waiting.poll()[0][0] == client.fileno():
-                    if due is None:
-                        self.request_lines.append(client.recv(1024, socket.MSG_PEEK).partition(b"\r\n")[0])
+                    if due is None and (request := client.recv(1024, socket.MSG_PEEK)):
+                        self.request_lines.append(request.partition(b"\r\n")[0])
                     moved, due = splice_some(client, server, pipe), time.monotonic() + self.seconds
                 else:
                     if due is not None:

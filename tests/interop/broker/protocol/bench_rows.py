@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 
+from bench.delaying_proxy import HttpDelayingProxy
 from harness.kafka_servers import Checks
 from harness.paths import TESTS
 from harness.unchecked import report_unchecked
@@ -46,6 +47,19 @@ def check_client(checks, program):
     checks.equal("an error ends the load", (refused.returncode, refused.stderr), (1, b"produce_load: t-0 answered with error 6\n"))
 
 
+def check_proxy(checks):
+    with socket.create_server(("127.0.0.1", 0)) as listener, HttpDelayingProxy(listener.getsockname()[1], 0) as proxy:
+        listener.settimeout(30)
+        with socket.create_connection(("127.0.0.1", proxy.port), 30) as client, listener.accept()[0] as server:
+            server.settimeout(30)
+            client.sendall(b"GET / HTTP/1.1\r\n\r\n")
+            server.sendall(server.recv(1024))
+            client.recv(1024)
+            client.close()
+            checks.equal("the proxy passes the end of a connection on", server.recv(1), b"")
+        checks.equal("it does not count that as a request", proxy.request_lines, [b"GET / HTTP/1.1"])
+
+
 def check_rows(checks, binaries, folder):
     scratch, file = folder / "scratch", folder / "results.json"
     scratch.mkdir()
@@ -72,6 +86,7 @@ def check_rows(checks, binaries, folder):
 def main():
     binaries, checks = pathlib.Path(sys.argv[1]).absolute(), Checks("bench_rows")
     check_client(checks, binaries.parent / "tests/produce_load")
+    check_proxy(checks)
     with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
         check_rows(checks, binaries, pathlib.Path(folder))
     return checks.exit_code()
