@@ -21,7 +21,7 @@ help:
 	@echo "make proof    sanitizers, new seeds, fuzzing, mutants and losses of power; PARTS=\"...\" chooses (docs/testing.md)"
 	@echo "make build    binaries in build/release/bin"
 	@echo "make install  the programs into PREFIX (default /usr/local)"
-	@echo "make bench    our figures beside the Java servers; OPTIONS=--headline runs only the goals (docs/performance.md)"
+	@echo "make bench    our figures beside the Java servers; OPTIONS=--headline runs only the main goals (docs/performance.md)"
 	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba, pip),"
 	@echo "              once with IPv4 and once with IPv6; IP_FAMILIES=IPv6 chooses one"
 	@echo "make reference regenerate docs/reference from the programs"

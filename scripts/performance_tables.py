@@ -18,6 +18,7 @@ PAGES = ("README.md", "docs/performance.md")
 MARKED_TABLE = re.compile(r"^(<!-- table: (\S+) -->\n)(?:\|.*\n)*", re.MULTILINE)
 OURS = "Millrace"
 WARM_PERCENT = 5
+QUIET_PERCENT = 5
 Cells = list[list[str]]
 
 
@@ -90,6 +91,7 @@ HEADLINES = [
     Line("start of an empty broker, ms", "broker idle", "start ms"),
     Line("memory of an idle broker, MiB", "broker idle", "idle RSS MiB"),
     Line("messages of 1 KiB per second through three brokers; only Millrace syncs them", FULL_RATE, "msg/s", True),
+    Line("the same, counted until all of them are on the disk", FULL_RATE, "msg/s, up to a final sync", True),
     Line("CPU seconds per GB of those brokers", FULL_RATE, "CPU s/GB, with write-back"),
     Line("the same with TLS on all links and one consumer group", TLS, "CPU s/GB"),
     Line("CPU seconds per GB for a consumer that catches up from the disk", "catching up from the disk, one group", "CPU s/GB"),
@@ -103,6 +105,11 @@ def show(value: float | None) -> str:
         return ""
     rounded = float(f"{value:.3g}")
     return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+
+
+def doubts(is_cold: bool, is_busy: bool) -> str:
+    texts = [text for applies, text in ((is_cold, "Java not warm"), (is_busy, "host busy")) if applies]
+    return f" ({', '.join(texts)})" if texts else ""
 
 
 class Run:
@@ -140,16 +147,18 @@ class Run:
             better = (max if line.more_is_better else min)(medians, key=lambda system: medians[system])
             ratios = [ours / theirs for ours, theirs in zip(self.values(line, OURS), self.values(line, better), strict=True)]
             compilers = self.median(Line("", line.row, "compilers, % of CPU"), better) or 0
-            doubt = " (Java not warm)" if compilers >= WARM_PERCENT else ""
-            cells.append([line.label, show(self.median(line, OURS)), f"{statistics.median(ratios):.2g}{doubt}"])
+            stolen = max(self.median(Line("", line.row, "stolen by the host, % of a core"), system) or 0 for system in (OURS, better))
+            cells.append([line.label, show(self.median(line, OURS)),
+                          f"{statistics.median(ratios):.2g}{doubts(compilers >= WARM_PERCENT, stolen >= QUIET_PERCENT)}"])
         return cells
 
     def goals(self) -> Cells:
-        cells = [["goal", "target", "result", "met"]]
+        cells = [["goal", "target", "result", "range of the pairs", "met"]]
         for goal in self.results["goals"]:
-            doubts = [text for mark, text in (("NOT WARM", "Java not warm"), ("NOT QUIET", "host busy")) if mark in goal["remark"]]
-            result = show(goal["value"]) + (f" ({', '.join(doubts)})" if doubts else "")
-            cells.append([goal["goal"].strip(), f"{goal['bound']} {show(goal['target'])}", result,
+            remark = goal["remark"]
+            result = show(goal["value"]) + doubts("NOT WARM" in remark, "NOT QUIET" in remark)
+            pairs = re.search(r"pairs ([^;]+)", remark)
+            cells.append([goal["goal"].strip(), f"{goal['bound']} {show(goal['target'])}", result, pairs[1] if pairs else "",
                           {True: "yes", False: "no", None: "not measured"}[goal["holds"]]])
         return cells
 
