@@ -114,6 +114,8 @@ add_test(NAME sim/tier_lower_start COMMAND sim_test --tier unclean-election --se
 add_test(NAME sim/tier_overtaken_replica COMMAND sim_test --tier new-replica --seed 515802143442)
 # In this seed a deposed leader raises its log start, and then begins from the bucket.
 add_test(NAME sim/tier_leaders_start COMMAND sim_test --tier pages --seed 515802143449)
+# In this seed an unclean leader's log starts inside a batch of its predecessor.
+add_test(NAME sim/tier_start_in_lost_batch COMMAND sim_test --tier pages --seed 991120546026)
 # In this seed a follower begins within a batch, and its leader has lost the log start in a crash.
 add_test(NAME sim/start_within_batch COMMAND sim_test --backup window --seed 1006)
 # In this seed a follower registers late and starts its logs anew, which is not a retention check.

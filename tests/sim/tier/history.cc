@@ -16,12 +16,16 @@ namespace {
 
 constexpr std::int64_t kBytesPerRecordMax = 100;
 
-// The batch that holds the offset, or null. Without an epoch it is the latest of them.
+// The batch that holds the offset, or null. Without an epoch it is the latest one that ends there, or
+// else the longest: after an unclean election, a batch of another leader may reach across the offset.
 const Batch* find_batch(const PartitionHistory& history, std::int64_t offset, std::int32_t epoch) {
     constexpr std::int64_t kRecordsPerBatchMax = 3;
     const Batch* found = nullptr;
     for (auto at = history.batches.lower_bound({offset + 1, 0});
          at != history.batches.end() && at->first.first <= offset + kRecordsPerBatchMax; ++at) {
+        if (found != nullptr && found->end == offset + 1 && at->second.end > found->end) {
+            break;
+        }
         if (at->second.base <= offset && (epoch < 0 || at->first.second == epoch)) {
             found = &at->second;
         }
