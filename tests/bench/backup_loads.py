@@ -7,7 +7,7 @@ import statistics
 import time
 
 from broker_cluster import SPREAD, WIDTH, temporary_folder
-from delaying_proxy import HttpDelayingProxy
+from harness.delaying_proxy import HttpDelayingProxy
 from harness.aged_router import Router
 from harness.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
 from harness.object_stores import Minio

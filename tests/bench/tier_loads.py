@@ -10,7 +10,7 @@ import types
 import urllib.parse
 
 from broker_cluster import temporary_folder
-from delaying_proxy import HttpDelayingProxy
+from harness.delaying_proxy import HttpDelayingProxy
 from harness.kafka_messages import Caller, errors_of
 from harness.object_stores import Minio
 from kafka_load import FETCH, SECONDS, Connection, array, ask, expect, frame, list_offsets, metadata, read_to_end, record_batch, string
