@@ -1,7 +1,6 @@
 #include "tests/sim/broker_checks.h"
 
 #include "broker/drivers/transaction_service.h"
-#include "broker/log/partition/local_part.h"
 #include "broker/metadata/history.h"
 #include "lib/base/check.h"
 
@@ -34,7 +33,7 @@ void BrokerChecks::check_cores() const {
     }
 }
 
-void BrokerChecks::look(const ReplicaChecks& replicas) {
+void BrokerChecks::look(const std::string& machine, const ReplicaChecks& replicas) {
     CHECK(x_node.controller_epoch() >= x_controller_epoch,
           "requests of old controllers are refused");
     x_controller_epoch = x_node.controller_epoch();
@@ -52,8 +51,8 @@ void BrokerChecks::look(const ReplicaChecks& replicas) {
     std::map<std::pair<std::string, std::int32_t>, Seen> seen;
     for (const Partition* partition : x_node.replicas()->all()) {
         const broker::log::PartitionLog& log = partition->log();
-        Seen now{partition->leadership(), log.log_start_offset(), log.high_watermark(),
-                 log.log_end_offset()};
+        const Seen now{partition->leadership(), log.log_start_offset(), log.high_watermark(),
+                       log.log_end_offset(), replicas.tiered_starts().falls(machine, *partition)};
         CHECK(
             now.log_start_offset <= now.high_watermark && now.high_watermark <= now.log_end_offset,
             "log start <= high watermark <= log end");
@@ -64,11 +63,8 @@ void BrokerChecks::look(const ReplicaChecks& replicas) {
         const std::pair key(topic_id ? topic_id->to_string() : partition->id().topic,
                             partition->id().partition.value());
         if (const auto before = x_seen.find(key); before != x_seen.end()) {
-            compare(*partition, before->second, now, replicas);
-            const Seen& old = before->second;
-            now.start_epoch = now.log_start_offset == old.log_start_offset
-                                  ? old.start_epoch
-                                  : old.leadership.leader_epoch;
+            compare(*partition, before->second, now,
+                    replicas.rewinding().contains(partition->id().topic));
         }
         seen.emplace(key, now);
     }
@@ -76,7 +72,7 @@ void BrokerChecks::look(const ReplicaChecks& replicas) {
 }
 
 void BrokerChecks::compare(const Partition& partition, const Seen& before, const Seen& now,
-                           const ReplicaChecks& replicas) {
+                           bool may_rewind) {
     const Leadership& old = before.leadership;
     const Leadership& latest = now.leadership;
     // A replica that has left and come back between two looks begins anew.
@@ -94,25 +90,12 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
     const bool told_both = old.leader >= 0 && latest.leader >= 0;
     CHECK(!told_both || latest.leader_epoch > old.leader_epoch || latest.leader == old.leader,
           "a leader epoch has one leader");
-    if (replicas.rewinding().contains(partition.id().topic)) {
+    if (may_rewind) {
         return;
     }
     CHECK(now.high_watermark >= before.high_watermark, "a high watermark never falls");
-    if (now.log_start_offset < before.log_start_offset) {
-        // A follower that begins from the bucket drops its log and takes its leader's start, as in
-        // Kafka. That start is lower if the follower raised its own as a deposed leader.
-        const bool began_from_bucket =
-            (!partition.leads() || latest.leader_epoch > old.leader_epoch) &&
-            broker::log::is_marked_as_tiered(partition.log()) &&
-            partition.log().ends().first_segment > before.high_watermark;
-        CHECK(began_from_bucket, "a log start falls only when a follower begins from the bucket");
-        CHECK(before.start_epoch < latest.leader_epoch,
-              "a log start never falls in the leader epoch in which it rose");
-        const auto lowest =
-            replicas.lowest_leader_start(partition, old.leader_epoch, latest.leader_epoch);
-        CHECK(lowest && now.log_start_offset >= *lowest,
-              "a log start never falls below the first one of the leader");
-    }
+    CHECK(now.log_start_offset >= before.log_start_offset || now.judged_falls > before.judged_falls,
+          "a log start falls only when a follower begins from the bucket");
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||
               now.log_end_offset >= before.log_end_offset,
           "the log of a leader never shrinks");

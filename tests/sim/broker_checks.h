@@ -19,7 +19,7 @@ class BrokerChecks {
     // Both end the process with a message when something does not hold: of the cores after each turn of the loop, and of what has
     // happened since the last look. The offsets of the topics that `replicas` names as rewinding may fall.
     void check_cores() const;
-    void look(const ReplicaChecks& replicas);
+    void look(const std::string& machine, const ReplicaChecks& replicas);
 
  private:
     struct Seen {
@@ -27,10 +27,10 @@ class BrokerChecks {
         std::int64_t log_start_offset = 0;
         std::int64_t high_watermark = 0;
         std::int64_t log_end_offset = 0;
-        std::int32_t start_epoch = -1;  // the leader epoch in which the start last moved, if known
+        int judged_falls = 0;  // of the log start, by TieredStarts
     };
     static void compare(const broker::replica::Partition& partition, const Seen& before,
-                        const Seen& now, const ReplicaChecks& replicas);
+                        const Seen& now, bool may_rewind);
 
     broker::server::Node& x_node;
     std::int32_t x_controller_epoch = 0;

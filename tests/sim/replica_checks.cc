@@ -13,6 +13,7 @@ using broker::replica::Partition;
 
 void ReplicaChecks::begins(const std::string& machine) {
     x_running_since.erase(machine);
+    x_tiered_starts.forget(machine);
     if (!x_damaged.contains(machine)) {
         x_seen[machine].clear();
     }
@@ -65,14 +66,7 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
     if (node.replicas() == nullptr) {
         return;
     }
-    for (const Partition* partition : node.replicas()->all()) {
-        const broker::log::PartitionLog& log = partition->log();
-        if (log.config().is_tiered() && partition->leads() && log.topic_id()) {
-            const Key key{log.topic_id()->to_string(), partition->id().partition.value()};
-            x_first_starts.try_emplace({key, partition->leadership().leader_epoch},
-                                       log.log_start_offset());
-        }
-    }
+    x_tiered_starts.look(machine, *node.replicas(), x_rewinding);
     if (!x_removals.has_retention()) {
         return;
     }
@@ -81,19 +75,6 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
             x_removals.starts_at(machine, number, partition->log());
         }
     }
-}
-
-std::optional<std::int64_t> ReplicaChecks::lowest_leader_start(const Partition& partition,
-                                                               std::int32_t first,
-                                                               std::int32_t last) const {
-    const auto topic_id = partition.log().topic_id();
-    const Key key{topic_id ? topic_id->to_string() : "", partition.id().partition.value()};
-    std::optional<std::int64_t> lowest;
-    const auto end = x_first_starts.upper_bound({key, last});
-    for (auto at = x_first_starts.lower_bound({key, first}); at != end; ++at) {
-        lowest = std::min(lowest.value_or(at->second), at->second);
-    }
-    return lowest;
 }
 
 Duration ReplicaChecks::running_time(const std::string& machine) const {

@@ -4,12 +4,12 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 
 #include "broker/server/node.h"
 #include "tests/sim/removal_checks.h"
+#include "tests/sim/tiered_starts.h"
 #include "tests/sim/world.h"
 
 namespace millrace::sim {
@@ -17,7 +17,8 @@ namespace millrace::sim {
 class ReplicaChecks {
  public:
     // The world and the removal checks, which are told what is committed, outlive these checks.
-    ReplicaChecks(World& world, RemovalChecks& removals) : x_world(world), x_removals(removals) {}
+    ReplicaChecks(World& world, RemovalChecks& removals)
+        : x_world(world), x_removals(removals), x_tiered_starts(world) {}
 
     // A life of the broker begins.
     void begins(const std::string& machine);
@@ -43,10 +44,7 @@ class ReplicaChecks {
     // The history of the cluster is set back, so leader epochs and offsets come again.
     void end() { x_has_ended = true; }
 
-    // The lowest log start that a leader of the tiered partition had in an epoch from `first` to `last`.
-    std::optional<std::int64_t> lowest_leader_start(const broker::replica::Partition& partition,
-                                                    std::int32_t first, std::int32_t last) const;
-
+    const TieredStarts& tiered_starts() const { return x_tiered_starts; }
     std::size_t elections() const { return x_leaders.size(); }
 
  private:
@@ -63,6 +61,7 @@ class ReplicaChecks {
 
     World& x_world;
     RemovalChecks& x_removals;
+    TieredStarts x_tiered_starts;
     Observer x_observer;
     std::set<std::string> x_damaged;
     std::set<std::string> x_compacted;
@@ -72,7 +71,6 @@ class ReplicaChecks {
     std::map<Key, std::map<std::int64_t, Batch>> x_committed;        // by base offset
     std::map<std::string, std::map<Key, std::int64_t>> x_seen;       // up to which offset
     std::map<std::pair<Key, std::int32_t>, std::int32_t> x_leaders;  // by leader epoch
-    std::map<std::pair<Key, std::int32_t>, std::int64_t> x_first_starts;  // of tiered leaders
 };
 
 }  // namespace millrace::sim

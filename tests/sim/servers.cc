@@ -156,7 +156,7 @@ class BrokerProgram : public Program {
  private:
     void look() {
         const runtime::LoopMonitor::Scope may_block(nullptr);  // the checks read the logs
-        x_checks.look(x_replica_checks);
+        x_checks.look(x_name, x_replica_checks);
         x_replica_checks.look(x_name, x_node);
         x_loop.run_after(kBrokerCheckPeriod, [this] { look(); });
     }

@@ -52,7 +52,10 @@ class RivalWriters final : public Program {
         const std::int64_t end = x_successor.reader.position();
         const Status late = co_await x_deposed.writer.append(records, old_basis, deadline);
         CO_TRY(co_await x_successor.reader.catch_up(deadline));
-        if (late || x_successor.reader.position() != end) {
+        // The reader does not see a batch whose transaction stays open, but its writer does.
+        const bool was_stored =
+            late || late.error().message.contains("another program has written");
+        if (was_stored || x_successor.reader.position() != end) {
             x_world.violation("a deposed writer of schemas has appended behind its successor");
         }
         co_return late || late.error().code == Errc::conflict ? Status() : late;
