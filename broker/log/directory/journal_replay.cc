@@ -401,8 +401,10 @@ Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::stri
     }
     if (!replay && replay.error().code == Errc::disk_full) {
         replay.error().message +=
-            ". The replay of the journal needs free space. Enlarge the volume, or delete the "
-            "oldest segments of a partition, but never its newest segment or the journal. Then try again";
+            ". The replay of the journal needs free space. Enlarge the volume, or move away the "
+            "whole directory of a partition that another broker leads and whose ISR lacks this "
+            "broker. Then try again. Never delete single segments or the journal, because all "
+            "replicas can lose those records";
     }
     return replay;
 }

@@ -544,7 +544,8 @@ TEST_CASE("A replay on a full disk says what may be deleted, and can be repeated
     files.set_fault(nullptr);
     REQUIRE_FALSE(replay);
     REQUIRE(replay.error().code == Errc::disk_full);
-    REQUIRE(replay.error().message.contains("oldest segments"));
+    REQUIRE(replay.error().message.contains("whole directory of a partition"));
+    REQUIRE(replay.error().message.contains("Never delete single segments"));
     REQUIRE(crashed.replay().faults.empty());
     REQUIRE(crashed.text(segment_path(0)) == "one");
 }
