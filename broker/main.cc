@@ -402,8 +402,7 @@ int parse_and_run(int argc, char** argv) {
         ->needs("--check-config");
     app.add_flag("--print-config", arguments.print_config, "print every key, value and origin");
     app.add_flag("--help-config", arguments.help_config, "print all keys");
-    app.set_version_flag(
-        "--version", fmt::format("{} {} ({})", kBinary, runtime::version(), runtime::revision()));
+    app.set_version_flag("--version", runtime::version_line(kBinary));
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

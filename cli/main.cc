@@ -197,7 +197,7 @@ int run(const std::string& called, std::vector<std::string> words) {
         }
         const std::string first = words.front();
         if (first == "--version" || first == "version") {
-            fmt::print("millrace {} ({})\n", runtime::version(), runtime::revision());
+            fmt::print("{}\n", runtime::version_line("millrace"));
             return exit_ok;
         }
         row = find_command(without_suffix(first));

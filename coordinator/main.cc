@@ -322,8 +322,7 @@ int parse_and_run(int argc, char** argv) {
                  "if zoo.cfg is missing, create it from the environment")
         ->needs(file);
     app.add_flag("--help-config", arguments.help_config, "describe all settings");
-    app.set_version_flag(
-        "--version", fmt::format("{} {} ({})", kBinary, runtime::version(), runtime::revision()));
+    app.set_version_flag("--version", runtime::version_line(kBinary));
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

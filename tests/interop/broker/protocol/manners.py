@@ -77,8 +77,8 @@ def check_command_line(binary, checks):
     checks.check(f"{name} --help explains with examples and exit codes",
                  code == 0 and "Examples:" in out and "Exit codes:" in out, out)
     code, out, _ = call(binary, "--version")
-    checks.check(f"{name} --version names version and revision",
-                 code == 0 and re.fullmatch(re.escape(name) + r" \d+\.\d+\.\d+\S* \(\S+\)\n", out) is not None, out)
+    checks.check(f"{name} --version names version, revision and stored format",
+                 code == 0 and re.fullmatch(re.escape(name) + r" \d+\.\d+\.\d+\S* \(\S+\) stored format \d+\n", out) is not None, out)
     code, _, error = call(binary, "--no-such-option")
     checks.check(f"{name} refuses an unknown option with 2 and names it", code == EXIT_CONFIG and "--no-such-option" in error,
                  f"{code} {error}")
@@ -208,7 +208,7 @@ def check_pages(name, port, checks):
     checks.equal(f"{name}: /readyz", page(port, "/readyz"), (200, "ok\n"))
     status, text = page(port, "/version")
     version = json.loads(text) if status == 200 else {}
-    checks.check(f"{name}: /version names version and revision", version.get("name") == name and version.get("version") and
+    checks.check(f"{name}: /version names version, revision and stored format", version.get("name") == name and version.get("version") and
                  version.get("revision"), text)
     status, text = page(port, "/metrics")
     checks.check(f"{name}: /metrics is Prometheus text", status == 200 and "# TYPE " in text and "process_" in text, text[:300])
