@@ -1,8 +1,17 @@
 # cmake -DHEADER=… -DSOURCE=… [-DREVISION=…] -P write_revision.cmake
 if(NOT REVISION)
-  execute_process(COMMAND git -C ${SOURCE} rev-parse --short=12 HEAD
-    OUTPUT_VARIABLE REVISION OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET RESULT_VARIABLE failed)
+  set(REVISION "$ENV{MILLRACE_REVISION}")
+endif()
+if(NOT REVISION)
+  # With --git-dir, git does not look for a repository in the directories above the sources.
+  execute_process(COMMAND git --git-dir=${SOURCE}/.git rev-parse --verify HEAD OUTPUT_VARIABLE commit ERROR_QUIET RESULT_VARIABLE failed)
   if(failed)
+    # git archive writes the commit here (export-subst in .gitattributes).
+    set(commit "$Format:%H$")
+  endif()
+  if(commit MATCHES "^[0-9a-f]")
+    string(SUBSTRING "${commit}" 0 12 REVISION)
+  else()
     set(REVISION unknown)
   endif()
 endif()
