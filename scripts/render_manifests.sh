@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# render_manifests.sh OPERATOR [OUTPUT]: writes charts/millrace/files/{crds.yaml,dashboards} and manifests/millrace.yaml below OUTPUT (default:
-# the repository). OPERATOR is the binary that prints the definitions.
+# render_manifests.sh OPERATOR [OUTPUT]: writes charts/millrace/{Chart.yaml,files/crds.yaml,files/dashboards} and manifests/millrace.yaml
+# below OUTPUT (default: the repository), with the version of the project. OPERATOR is the binary that prints the definitions.
 set -euo pipefail
 
 operator=$(realpath "${1:?usage: render_manifests.sh OPERATOR [OUTPUT]}")
@@ -15,10 +15,13 @@ mkdir -p "$output/charts/millrace/files" "$output/manifests"
   >"$output/charts/millrace/files/crds.yaml"
 
 chart=$root/charts/millrace
+version=$("$root/scripts/version.sh")
+described=$(sed "s/^version: .*/version: $version/; s/^appVersion: .*/appVersion: \"$version\"/" "$chart/Chart.yaml")
+echo "$described" >"$output/charts/millrace/Chart.yaml"
 if [ "$output" != "$root" ]; then
   chart=$output/chart
   cp -r "$root/charts/millrace" "$chart"
-  cp "$output/charts/millrace/files/crds.yaml" "$chart/files/crds.yaml"
+  cp -r "$output/charts/millrace/." "$chart"
 fi
 {
   echo "# The chart with its default values, for kubectl apply --server-side -f. Written by scripts/render_manifests.sh."

@@ -2,7 +2,8 @@ apiVersion: v2
 name: millrace
 description: Kafka and ZooKeeper without a JVM, run by an operator that knows both.
 type: application
-version: 0.1.0
-appVersion: "0.1.0"
+# scripts/render_manifests.sh copies both versions from CMakeLists.txt.
+version: 0.2.0
+appVersion: "0.2.0"
 kubeVersion: ">=1.29.0-0"
 keywords: [kafka, zookeeper, operator]

@@ -16,7 +16,8 @@ import tempfile
 from harness.helm_chart import CHART, DASHBOARDS, MONITORING, by_kind, find_helm, run, template
 from harness.paths import ROOT
 
-WRITTEN = ("charts/millrace/files/crds.yaml", "manifests/millrace.yaml", *(path.relative_to(ROOT) for path in DASHBOARDS))
+WRITTEN = ("charts/millrace/Chart.yaml", "charts/millrace/files/crds.yaml", "manifests/millrace.yaml",
+           *(path.relative_to(ROOT) for path in DASHBOARDS))
 WITHOUT_IDS = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 CONFINED = WITHOUT_IDS | {"runAsUser": 10001, "runAsGroup": 10001}
 
