@@ -1,20 +1,23 @@
-"""The upgrade from the release before. No release is published, and a checkout has only its own programs. So the earlier one is what
+"""The upgrades from earlier releases. A checkout has only its own programs. So an earlier release is what a directory of
 tests/e2e/previous keeps of it: its packaged chart, and the objects that its operator made of production.yaml. They are put back with no
 operator running, and the pods run today's servers. Then today's chart and operator take over, and may restart nobody.
 
-`PYTHONPATH=tests python3 tests/e2e/previous_release.py`, after `run.py setup`, records the checkout as that release.
+`PYTHONPATH=tests python3 tests/e2e/previous_release.py CHECKOUT`, after `run.py setup`, records the release that is built in that checkout.
 """
+import functools
 import json
+import pathlib
+import sys
 
-from harness.cluster_life import EXAMPLES, Names, is_ready
+from harness.cluster_life import Names, is_ready
 from harness.waiting import eventually
 from namespace import Namespace, name_of
 from quickstart import Shop
 from release import CHART, NAME, Release
-from testbed import IMAGE, NEXT_TAG, PATIENCE, ROOT, Testbed, run
+from testbed import CLUSTER, IMAGE, KEPT, NEXT_TAG, PATIENCE, REPOSITORY, ROOT, Testbed, run
 
 PREVIOUS = ROOT / "tests" / "e2e" / "previous"
-OBJECTS = PREVIOUS / "objects.jsonl"
+OBJECTS = "objects.jsonl"
 SPACE = "earlier"
 NAMES = Names("events-zoo", "events", "zone", "orders")  # The names of all pools begin with "zone".
 APPLIED = ("cens", "kcl", "bpl", "ktp")
@@ -42,49 +45,92 @@ def portable(thing):
     return thing
 
 
+def version_of(checkout):
+    return run(checkout / "scripts" / "version.sh").stdout.strip()
+
+
+def load_image(tag, checkout=ROOT):
+    archive = KEPT / f"{tag}.tar"
+    run(checkout / "scripts" / "image.sh", f"{REPOSITORY}:{tag}", checkout / "build" / "release" / "bin", archive)
+    run(CLUSTER / "load_image.sh", archive)
+    archive.unlink()
+
+
+def delete_definitions(testbed):
+    testbed.kubectl("delete", "--ignore-not-found", "-f", CHART / "files" / "crds.yaml")
+
+
 def install_without_operator(release, chart):
-    release.testbed.kubectl("delete", "--ignore-not-found", "-f", CHART / "files" / "crds.yaml")
+    delete_definitions(release.testbed)
     release.install(chart, "replicas=0")
     release.space.patch("secret", f"{NAME}-operator", {"data": {"key": KEY}})
 
 
-def record():
+def record(checkout):
+    version, chart = version_of(checkout), checkout / "charts" / "millrace"
+    folder = PREVIOUS / version
+    if (folder / OBJECTS).exists():
+        sys.exit(f"{folder} is recorded already, and a recorded release never changes.")
     testbed = Testbed()
     release = Release(testbed)
-    install_without_operator(release, CHART)
-    release.upgrade("replicas=1")
+    load_image(version, checkout)
+    install_without_operator(release, chart)
+    # Only the operator runs the image of that release. Its pods get the image that every run has.
+    release.space.kubectl("set", "image", f"deployment/{NAME}-operator", f"operator={REPOSITORY}:{version}")
+    release.space.kubectl("scale", f"deployment/{NAME}-operator", "--replicas=1")
+    release.wait_for_successor({})
     space = Namespace(testbed, SPACE)
     space.create()
-    space.kubectl("apply", "-f", EXAMPLES / "production.yaml")
+    space.kubectl("apply", "-f", checkout / "examples" / "production.yaml")
     space.open_toolbox()
     space.wait_settled()
     things = [thing for kinds in ((",".join(APPLIED),), (",".join(MADE), "--selector", "millrace.dev/cluster"))
               for thing in json.loads(space.kubectl("get", *kinds, "-o", "json").stdout)["items"]]
-    space.empty()
-    release.uninstall()
-    for file in PREVIOUS.glob("*"):
-        file.unlink()
-    run(testbed.helm_path, "package", CHART, "--destination", PREVIOUS)
-    OBJECTS.write_text("".join(json.dumps(portable(thing), separators=(",", ":")) + "\n" for thing in things), encoding="utf-8")
+    run(testbed.helm_path, "package", chart, "--destination", folder)
+    (folder / OBJECTS).write_text("".join(json.dumps(portable(thing), separators=(",", ":")) + "\n" for thing in things), encoding="utf-8")
+    PreviousRelease(testbed, release).delete()
 
 
 class PreviousRelease:
     def __init__(self, testbed, release):
         self.release = release
         self.space = Namespace(testbed, SPACE)
-        self.shop = Shop(self.space, NAMES)
+        self.shop = None  # It remembers the messages of one cluster.
 
     def steps(self):
-        return [("install", self.install), ("helm-upgrade", self.upgrade), ("delete", self.delete)]
+        steps = [("replace-operator", self.replace_operator)]
+        for folder in sorted(PREVIOUS.iterdir()):
+            steps += [(f"install-{folder.name}", functools.partial(self.install, folder)),
+                      (f"helm-upgrade-{folder.name}", self.upgrade), (f"delete-{folder.name}", self.delete)]
+        return steps
+
+    def replace_operator(self):
+        """The commands of docs/kubernetes/install.md name no tag, so the version of the chart alone has to replace the pod."""
+        def running():
+            return [pod["spec"]["containers"][0]["image"] for pod in self.release.pods().values() if pod["status"]["phase"] == "Running"]
+
+        earlier = max((folder.name for folder in PREVIOUS.glob("*.*.*")), key=lambda name: [int(part) for part in name.split(".")])
+        present = version_of(ROOT)
+        for tag in (earlier, present):
+            load_image(tag)
+        delete_definitions(self.release.testbed)
+        # Both images have today's operator, which does not become ready while the definitions lack one of its fields.
+        self.release.install(PREVIOUS / earlier / f"millrace-{earlier}.tgz", tag=None, wait=False)
+        eventually(lambda: running() == [f"{REPOSITORY}:{earlier}"], PATIENCE, 0.1, what="the pod of the earlier chart runs")
+        self.release.upgrade()
+        assert running() == [f"{REPOSITORY}:{present}"], running()
+        self.release.uninstall()
+        return f"from {earlier} to {present}"
 
     def put(self, things, *options):
         self.space.kubectl("apply", "--server-side", f"--field-manager={OPERATOR}", *options, "-f", "-",
                            text_in=json.dumps({"apiVersion": "v1", "kind": "List", "items": things}))
 
-    def install(self):
-        install_without_operator(self.release, next(PREVIOUS.glob("*.tgz")))
+    def install(self, folder):
+        install_without_operator(self.release, next(folder.glob("*.tgz")))
         self.space.create()
-        things = [json.loads(line) for line in OBJECTS.read_text(encoding="utf-8").splitlines()]
+        self.shop = Shop(self.space, NAMES)
+        things = [json.loads(line) for line in (folder / OBJECTS).read_text(encoding="utf-8").splitlines()]
         for service in (thing for thing in things if thing["kind"] == "Service"):
             service["spec"]["ipFamilies"] = [self.space.testbed.ip_family]
         owners = [thing for thing in things if thing["kind"] in ("CoordinatorEnsemble", "KafkaCluster", "BrokerPool")]
@@ -114,7 +160,8 @@ class PreviousRelease:
     def delete(self):
         self.space.empty()
         self.release.uninstall()
+        self.space.testbed.kubectl("delete", "namespace", SPACE)
 
 
 if __name__ == "__main__":
-    record()
+    record(pathlib.Path(sys.argv[1]).resolve())

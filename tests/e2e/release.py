@@ -17,17 +17,18 @@ class Release:
     def helm(self, verb, *words):
         self.testbed.helm(verb, NAME, *words, "--namespace", NAME)
 
-    def install(self, chart=CHART, *values):
-        """No step takes the operator's machine away."""
+    def install(self, chart=CHART, *values, tag=TAG, wait=True):
+        """No step takes the operator's machine away. With tag=None, the chart chooses the tag of the image."""
         self.space.create()
-        values = (f"image.repository={REPOSITORY}", f"image.tag={TAG}", r"nodeSelector.kubernetes\.io/hostname=node3", *values)
-        self.helm("install", chart, "--wait", "--set", ",".join(values))
+        values = (f"image.repository={REPOSITORY}", *([f"image.tag={tag}"] if tag else []), r"nodeSelector.kubernetes\.io/hostname=node3",
+                  *values)
+        self.helm("install", chart, *(["--wait"] if wait else []), "--set", ",".join(values))
 
     def upgrade(self, *values):
         """As docs/kubernetes/install.md says. Returns when another operator leads."""
         before = self.pods()
         self.check_log()
-        self.helm("upgrade", CHART, "--reset-then-reuse-values", "--wait", "--set", ",".join(values))
+        self.helm("upgrade", CHART, "--reset-then-reuse-values", "--wait", *(f"--set={value}" for value in values))
         self.wait_for_successor(before)
 
     def pods(self):
