@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""Writes the figures of docs/performance.json, which is one run of `make bench`, into the README and docs/performance.md.
+"""Writes the figures of docs/performance.json, which is one run of `make bench`, into the pages that quote them.
 
 A line `<!-- table: NAME -->` stands above each generated table.
 """
 import argparse
-import collections.abc
 import dataclasses
 import json
 import pathlib
@@ -14,7 +13,7 @@ import sys
 import typing
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PAGES = ("README.md", "docs/performance.md")
+PAGES = ("README.md", "docs/performance.md", "docs/operations/production.md", "tests/bench/README.md")
 MARKED_TABLE = re.compile(r"^(<!-- table: (\S+) -->\n)(?:\|.*\n)*", re.MULTILINE)
 OURS = "Millrace"
 WARM_PERCENT = 5
@@ -32,79 +31,97 @@ class Line:
 
 FULL_RATE, TLS, COLD = "three brokers, full rate", "three brokers, TLS on all links", "slow disk, cold readers"
 BUSY, COORDINATORS, NEW = "slow disk, 500 busy", "coordinators, sets on three", "new brokers, the first windows"
-COMPARISONS = {
+TAIL, END_TO_END, TRANSACTIONS = "three brokers, five groups at the tail", "three brokers, end to end", "three brokers, transactions"
+PRODUCERS, COMMITS = "three brokers, 1,000 idempotent producers", "three brokers, offset commits"
+IDLE = [
+    Line("start of an empty broker, ms", "broker idle", "start ms"),
+    Line("memory of an idle broker, MiB", "broker idle", "idle RSS MiB")]
+WRITES = [
+    Line("three brokers: messages of 1 KiB per second", FULL_RATE, "msg/s", True),
+    Line("three brokers: the same, until all are on disk", FULL_RATE, "msg/s, up to a final sync", True),
+    Line("three brokers: CPU seconds per GB written", FULL_RATE, "CPU s/GB, with write-back")]
+COMPACTION = Line("compaction, CPU seconds per GB", "one broker, compaction", "CPU s/GB")
+SETS = Line("ZooKeeper writes per second on three servers", COORDINATORS, "set/s", True)
+SOURCES = ("page cache", "disk")
+CATCHING_UP = [Line(f"reading old records from the {source}, CPU seconds per GB", f"catching up from the {source}, one group", "CPU s/GB")
+               for source in SOURCES]
+
+# Tables with the value of Millrace, that of the better Java server, and their quotient.
+AGAINST_JAVA = {
+    # The README says below its table which of these rows were disturbed.
+    "headlines": [*IDLE, *WRITES, COMPACTION, *CATCHING_UP, SETS],
+    "brokers": [*IDLE, Line("memory of a broker at its full rate, MiB", FULL_RATE, "peak RSS of a broker, MiB")],
     "writes": [
-        Line("messages per second", FULL_RATE, "msg/s"),
-        Line("the same, up to a final sync", FULL_RATE, "msg/s, up to a final sync"),
-        Line("CPU seconds per GB", FULL_RATE, "CPU s/GB, with write-back"),
+        *WRITES,
+        Line("with TLS and one group, CPU seconds per GB", TLS, "CPU s/GB"),
+        Line("with five groups, CPU seconds per GB", TAIL, "CPU s/GB"),
+        Line("1,000 idempotent producers, CPU µs per request", PRODUCERS, "CPU us a request"),
+        Line("1,000 idempotent producers, p99 ms", PRODUCERS, "p99 ms"),
+        Line("offset commits, CPU µs each", COMMITS, "CPU us a request"),
+        Line("offset commits, p99 ms", COMMITS, "p99 ms"),
+        Line("transactions, CPU µs each", TRANSACTIONS, "CPU us a transaction"),
+        Line("transactions, p99 ms of a commit", TRANSACTIONS, "commit, p99 ms"),
+        Line("from producer to consumer, p50 ms", END_TO_END, "p50 ms"),
+        Line("from producer to consumer, p99 ms", END_TO_END, "p99 ms")],
+    "reads": [
+        *CATCHING_UP,
+        Line("reading old records from the disk, MB per second", "catching up from the disk, one group", "MB/s", True),
+        *(Line(f"five groups from the {source}, CPU seconds per GB", f"catching up from the {source}, five groups", "CPU s/GB")
+          for source in SOURCES),
+        COMPACTION],
+    "slow-disk": [
+        Line("consumers, MB per second", COLD, "consumers, MB/s", True),
+        Line("producer, p50 ms", COLD, "produce p50 ms"),
+        Line("producer, p99 ms", COLD, "produce p99 ms")],
+    "coordinators": [SETS, Line("CPU µs per write", COORDINATORS, "set, cpu us")],
+}
+# Tables with only the value of Millrace.
+ALONE = {
+    "features": [
+        Line("a link catches up, MB per second", "link, catching up", "link: MB/s"),
+        Line("10,000 idle mirror partitions, % of a core at the source", "link, idle", "the source, % of a core"),
+        Line("a consumer of tiered records, MB per second", "tier, uploads and reads", "consumer, MB/s"),
+        Line("produce p99 without tiering, ms", "tier, producing", "p99 without tiering, ms"),
+        Line("produce p99 during uploads, ms", "tier, producing", "p99 beside uploads, ms"),
+        Line("seconds of records that a restore loses", "backup, lost records", "the longer of the two, s"),
+        Line("producers pause for a backup of 1,000 partitions, p99 ms", "backup, many partitions", "1,000 partitions: hold, p99 ms"),
+        Line("producers pause for a backup of 10,000 partitions, p99 ms", "backup, many partitions", "10,000 partitions: hold, p99 ms"),
+        Line("a restore of 10,000 partitions, s", "backup, many partitions", "10,000 partitions: restore, s"),
+        Line("100,000 schemas, look-ups by id per second", "registry, 100,000 schemas", "look-ups by id per second")],
+    "new-brokers": [
+        Line("produce p99 in a good interval (lower quartile), ms", NEW, "p99 of the lower quartile, ms"),
+        Line("produce p99 in the worst interval, ms", NEW, "p99 of the worst window, ms")],
+    "sizing": [
+        Line("CPU seconds per GB: batches of 128 KiB at the full rate, no consumers", FULL_RATE, "CPU s/GB, with write-back"),
+        Line("CPU seconds per GB: TLS everywhere at the full rate, one consumer group", TLS, "CPU s/GB"),
+        Line("CPU seconds per GB: 1,000 batches of 16 KiB per second, five consumer groups", TAIL, "CPU s/GB"),
+        Line("share of the event loop in the first row, %", FULL_RATE, "state loop, % of CPU")],
+}
+# Tables with a column for each system that was measured.
+BY_SYSTEM = {
+    "full-rate": [
+        *WRITES,
         Line("share of the event loop in the CPU time, %", FULL_RATE, "state loop, % of CPU"),
-        Line("memory of a broker, MiB", FULL_RATE, "peak RSS of a broker, MiB"),
         Line("share of the compilers in the CPU time, %", FULL_RATE, "compilers, % of CPU"),
         Line("MB per second that the disk can write", FULL_RATE, "MB/s that the disk can write")],
-    "everyday": [
-        *(Line(f"{row}: CPU seconds per GB", row, "CPU s/GB")
-          for row in (f"catching up from the {source}, {groups}" for source in ("disk", "page cache")
-                      for groups in ("one group", "five groups"))),
-        Line("five groups at the tail: CPU seconds per GB", "three brokers, five groups at the tail", "CPU s/GB"),
-        Line("TLS on all links: CPU seconds per GB", TLS, "CPU s/GB"),
-        Line("idempotent producers: CPU per request, µs", "three brokers, 1,000 idempotent producers", "CPU us a request"),
-        Line("idempotent producers: p99, ms", "three brokers, 1,000 idempotent producers", "p99 ms"),
-        Line("offset commits: CPU per request, µs", "three brokers, offset commits", "CPU us a request"),
-        Line("offset commits: p99, ms", "three brokers, offset commits", "p99 ms"),
-        Line("transactions: CPU for each, µs", "three brokers, transactions", "CPU us a transaction"),
-        Line("transactions: p99 of a commit, ms", "three brokers, transactions", "commit, p99 ms"),
-        Line("end to end: CPU per record, µs", "three brokers, end to end", "CPU us a record"),
-        Line("end to end: p50, ms", "three brokers, end to end", "p50 ms"),
-        Line("end to end: p99, ms", "three brokers, end to end", "p99 ms"),
-        Line("full fetches: CPU per idle partition, µs", "one broker, full fetches", "CPU us an idle partition"),
-        Line("compaction: CPU seconds per GB", "one broker, compaction", "CPU s/GB"),
-        Line("new brokers: p99 of the worst window, ms", NEW, "p99 of the worst window, ms"),
-        Line("new brokers: p99 of the lower quartile of the windows, ms", NEW, "p99 of the lower quartile, ms")],
-    "slow-disk": [
-        Line("500 busy partitions: batches per second", BUSY, "msg/s"),
-        Line("500 busy partitions: p50, ms", BUSY, "p50 ms"),
-        Line("500 busy partitions: p99, ms", BUSY, "p99 ms"),
-        Line("500 busy partitions: share of the event loop in the CPU time, %", BUSY, "state loop, % of CPU"),
-        Line("500 busy partitions: one write of the disk, ms", BUSY, "one write of the disk, ms"),
-        Line("cold readers: their MB per second", COLD, "consumers, MB/s"),
-        Line("cold readers: produce p50, ms", COLD, "produce p50 ms"),
-        Line("cold readers: produce p99, ms", COLD, "produce p99 ms"),
-        Line("cold readers: p99 of a write on the idle disk, ms", COLD, "one write of the idle disk, p99 ms")],
-    "brokers": [
-        Line("time until an empty broker is ready, ms", "broker idle", "start ms"),
-        Line("its resident memory, MiB", "broker idle", "idle RSS MiB")],
-    "coordinators": [
-        Line("durable sets per second", COORDINATORS, "set/s"),
-        Line("CPU for each, µs", COORDINATORS, "set, cpu us")],
-    "features": [
-        Line("a new follower catches up: MB per second", "link, catching up", "follower: MB/s"),
-        Line("a link catches up: MB per second", "link, catching up", "link: MB/s"),
-        Line("10,000 idle mirror partitions: % of a core on the source", "link, idle", "the source, % of a core"),
-        Line("produce p99 without tiering, ms", "tier, producing", "p99 without tiering, ms"),
-        Line("produce p99 beside uploads, ms", "tier, producing", "p99 beside uploads, ms"),
-        Line("the hold of a cut with 1,000 partitions: p99, ms", "backup, many partitions", "1,000 partitions: hold, p99 ms"),
-        Line("a restore of 10,000 partitions, s", "backup, many partitions", "10,000 partitions: restore, s"),
-        Line("top rate of three brokers with a backup, MB per second", "backup, full rate", "with a backup, MB/s"),
-        Line("100,000 schemas: look-ups by text per second", "registry, 100,000 schemas", "look-ups by text per second")],
+    "busy-partitions": [
+        Line("batches per second", BUSY, "msg/s"),
+        Line("p50, ms", BUSY, "p50 ms"),
+        Line("p99, ms", BUSY, "p99 ms"),
+        Line("share of the event loop in the CPU time, %", BUSY, "state loop, % of CPU"),
+        Line("one write of the disk, ms", BUSY, "one write of the disk, ms")],
 }
-HEADLINES = [
-    Line("start of an empty broker, ms", "broker idle", "start ms"),
-    Line("memory of an idle broker, MiB", "broker idle", "idle RSS MiB"),
-    Line("messages of 1 KiB per second through three brokers; only Millrace syncs them", FULL_RATE, "msg/s", True),
-    Line("the same, counted until all of them are on the disk", FULL_RATE, "msg/s, up to a final sync", True),
-    Line("CPU seconds per GB of those brokers", FULL_RATE, "CPU s/GB, with write-back"),
-    Line("the same with TLS on all links and one consumer group", TLS, "CPU s/GB"),
-    Line("CPU seconds per GB for a consumer that catches up from the disk", "catching up from the disk, one group", "CPU s/GB"),
-    Line("durable writes per second on three coordinators", COORDINATORS, "set/s", True),
-]
+
+
+def rounded(value: float) -> float:
+    return float(f"{value:.3g}")
 
 
 def show(value: float | None) -> str:
     """With three significant digits."""
     if value is None:
         return ""
-    rounded = float(f"{value:.3g}")
-    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+    return f"{rounded(value):,.0f}" if value >= 100 else f"{rounded(value):g}"
 
 
 def doubts(is_cold: bool, is_busy: bool) -> str:
@@ -128,28 +145,33 @@ class Run:
     def systems(self, line: Line) -> list[str]:
         found = [system for system in self.results["rows"].get(line.row, {}) if self.values(line, system)]
         if not found:
-            raise ValueError(f"the run has no figure '{line.figure}' in the row '{line.row}'; the page names the options of the run")
+            raise ValueError(f"the run has no figure '{line.figure}' in the row '{line.row}'; tests/bench/README.md names its options")
         return found
 
     def measured(self, lines: list[Line]) -> list[Line]:
         """A run need not have every row, but it must have one for each table."""
         return [line for line in lines if line.row in self.results["rows"]] or lines
 
-    def comparison(self, wanted: list[Line]) -> Cells:
+    def by_system(self, wanted: list[Line], only: str | None = None) -> Cells:
         lines = self.measured(wanted)
-        systems = list(dict.fromkeys(system for line in lines for system in self.systems(line)))
+        systems = list(dict.fromkeys(system for line in lines for system in self.systems(line) if only in (None, system)))
         return [["measurement", *systems], *([line.label, *(show(self.median(line, system)) for system in systems)] for line in lines)]
 
-    def headlines(self) -> Cells:
-        cells = [["measurement", OURS, "ratio to Java"]]
-        for line in self.measured(HEADLINES):
-            medians = {system: self.median(line, system) or 0 for system in self.systems(line) if system.startswith(("Kafka", "Java"))}
-            better = (max if line.more_is_better else min)(medians, key=lambda system: medians[system])
-            ratios = [ours / theirs for ours, theirs in zip(self.values(line, OURS), self.values(line, better), strict=True)]
-            compilers = self.median(Line("", line.row, "compilers, % of CPU"), better) or 0
-            stolen = max(self.median(Line("", line.row, "stolen by the host, % of a core"), system) or 0 for system in (OURS, better))
-            cells.append([line.label, show(self.median(line, OURS)),
-                          f"{statistics.median(ratios):.2g}{doubts(compilers >= WARM_PERCENT, stolen >= QUIET_PERCENT)}"])
+    def marks(self, row: str, java: str) -> str:
+        """The footnotes of docs/performance.md."""
+        compilers = self.median(Line("", row, "compilers, % of CPU"), java) or 0
+        stolen = max(self.median(Line("", row, "stolen by the host, % of a core"), system) or 0 for system in (OURS, java))
+        return ("†" if compilers >= WARM_PERCENT else "") + ("‡" if stolen >= QUIET_PERCENT else "")
+
+    def against_java(self, wanted: list[Line], with_marks: bool) -> Cells:
+        """The quotient is that of the printed values, so that a reader can check it."""
+        cells = [["measurement", OURS, "Java", f"{OURS} ÷ Java", "better is"]]
+        for line in self.measured(wanted):
+            values = {system: rounded(statistics.median(self.values(line, system))) for system in self.systems(line)}
+            theirs, java = (max if line.more_is_better else min)(
+                (value, system) for system, value in values.items() if system.startswith(("Kafka", "Java")))
+            quotient = f"{values[OURS] / theirs:#.2g}".rstrip(".") + (self.marks(line.row, java) if with_marks else "")
+            cells.append([line.label, show(values[OURS]), show(theirs), quotient, "higher" if line.more_is_better else "lower"])
         return cells
 
     def goals(self) -> Cells:
@@ -166,9 +188,17 @@ class Run:
         facts = {name: str(value) for name, value in self.results["machine"].items() if name != "load average"}
         return [list(facts), list(facts.values())]
 
+    def cells(self, name: str) -> Cells:
+        if name in AGAINST_JAVA:
+            return self.against_java(AGAINST_JAVA[name], with_marks=name != "headlines")
+        if name in ALONE:
+            return self.by_system(ALONE[name], only=OURS)
+        if name in BY_SYSTEM:
+            return self.by_system(BY_SYSTEM[name])
+        return {"goals": self.goals, "machine": self.machine}[name]()
+
     def table(self, name: str) -> str:
-        others: dict[str, collections.abc.Callable[[], Cells]] = {"headlines": self.headlines, "goals": self.goals, "machine": self.machine}
-        heading, *lines = others[name]() if name in others else self.comparison(COMPARISONS[name])
+        heading, *lines = self.cells(name)
         return "".join(f"| {' | '.join(cells)} |\n".replace("|  ", "| ") for cells in [heading, ["---"] * len(heading), *lines])
 
 
