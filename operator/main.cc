@@ -499,8 +499,7 @@ void declare(CLI::App& app, Arguments& arguments) {
                    "with status 0, or with 3 if it is stalled; repeatable")
         ->type_name("KIND/NAME")
         ->excludes(local);
-    app.set_version_flag(
-        "--version", fmt::format("{} {} ({})", kBinary, runtime::version(), runtime::revision()));
+    app.set_version_flag("--version", runtime::version_line(kBinary));
 }
 
 int parse_and_run(int argc, char** argv) {
