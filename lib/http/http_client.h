@@ -30,6 +30,9 @@ struct HttpClientOptions {
         std::string server_name;  // what the server's certificate must name; empty: the URL's host
     } stores{};
 
+    // A connection that was idle for this long is not used again, because the server may be closing
+    // it. The Kubernetes API server does so after 90 s, and our own servers after 60 s.
+    Duration idle_max = 15s;
     Duration connect_timeout = 5s;
     Duration read_timeout = 30s;  // silence while an answer is awaited
     Duration stream_silence =

@@ -115,38 +115,45 @@ void notice_dead_peer(socket_t socket) {
     set(IPPROTO_TCP, TCP_USER_TIMEOUT, 30'000);  // milliseconds
 }
 
+// Later versions of the library have an error of its own for a certificate with other names.
+template <class LibraryError>
+bool is_untrusted(LibraryError error) {
+    if constexpr (requires { LibraryError::SSLServerHostnameVerification; }) {
+        if (error == LibraryError::SSLServerHostnameVerification) {
+            return true;
+        }
+    }
+    return error == LibraryError::SSLServerVerification;
+}
+
+// This is no switch, because each version of the library has other errors.
 Error error_of(httplib::Error error, const HttpClientOptions& options, Duration took,
                Duration silence_max) {
     const auto at = [&](Errc code, std::string_view what) {
         return Error{code, fmt::format("{}: {}", options.base_url, what)};
     };
-    switch (error) {
-        case httplib::Error::ConnectionTimeout:
-            return at(Errc::timed_out, "no connection in time");
-        case httplib::Error::Connection:
-            // The library reports a refusal and a late connect alike.
-            return took >= options.connect_timeout ? at(Errc::timed_out, "no connection in time")
-                                                   : at(Errc::connection_lost, "cannot connect");
-        case httplib::Error::Read:
-            return took >= silence_max ? at(Errc::timed_out, "no answer in time")
-                                       : at(Errc::connection_lost, "the connection broke");
-        case httplib::Error::SSLConnection:
-            return at(Errc::connection_lost, "the TLS handshake failed");
-        case httplib::Error::SSLServerVerification:
-            return at(Errc::connection_lost, "the server's certificate is not trusted");
-        case httplib::Error::SSLLoadingCerts:
-            return at(Errc::invalid_argument,
-                      fmt::format("cannot read certificates from {}", options.ca_file));
-        case httplib::Error::Canceled:
-            return at(Errc::shutting_down, "the request was given up");
-        case httplib::Error::Success:
-        case httplib::Error::Unknown:
-        case httplib::Error::BindIPAddress:
-        case httplib::Error::Write:
-        case httplib::Error::ExceedRedirectCount:
-        case httplib::Error::UnsupportedMultipartBoundaryChars:
-        case httplib::Error::Compression:
-            break;
+    // The library reports a refusal and a late connect alike.
+    if (error == httplib::Error::Connection && took < options.connect_timeout) {
+        return at(Errc::connection_lost, "cannot connect");
+    }
+    if (error == httplib::Error::Connection || error == httplib::Error::ConnectionTimeout) {
+        return at(Errc::timed_out, "no connection in time");
+    }
+    if (error == httplib::Error::Read && took >= silence_max) {
+        return at(Errc::timed_out, "no answer in time");
+    }
+    if (error == httplib::Error::SSLConnection) {
+        return at(Errc::connection_lost, "the TLS handshake failed");
+    }
+    if (is_untrusted(error)) {
+        return at(Errc::connection_lost, "the server's certificate is not trusted");
+    }
+    if (error == httplib::Error::SSLLoadingCerts) {
+        return at(Errc::invalid_argument,
+                  fmt::format("cannot read certificates from {}", options.ca_file));
+    }
+    if (error == httplib::Error::Canceled) {
+        return at(Errc::shutting_down, "the request was given up");
     }
     return at(Errc::connection_lost, "the connection broke");
 }
@@ -209,7 +216,7 @@ struct HttpConnections::State {
     struct Kept {
         std::shared_ptr<Library> library;
         std::string stamp;
-        bool is_used = false;  // it has carried a request
+        std::optional<Clock::time_point> idle_since{};  // none: it has carried no request
     };
 
     HttpClientOptions options;
@@ -221,7 +228,9 @@ struct HttpConnections::State {
         std::string stamp = stamp_of(options);
         {
             const std::lock_guard lock(mutex);
-            std::erase_if(idle, [&](const Kept& kept) { return kept.stamp != stamp; });
+            std::erase_if(idle, [&](const Kept& kept) {
+                return kept.stamp != stamp || Clock::now() - *kept.idle_since >= options.idle_max;
+            });
             if (!idle.empty()) {
                 Kept kept = std::move(idle.back());
                 idle.pop_back();
@@ -232,7 +241,7 @@ struct HttpConnections::State {
     }
 
     void keep(Kept kept) {
-        kept.is_used = true;
+        kept.idle_since = Clock::now();
         const std::lock_guard lock(mutex);
         if (idle.size() < kIdleMax) {
             idle.push_back(std::move(kept));
@@ -256,6 +265,8 @@ struct HttpConnections::State {
                 return fail(Errc::invalid_argument,
                             "the key store holds no PEM key with its certificate");
             }
+            // Otherwise version 0.18 waits for the server's close_notify whenever it closes.
+            SSL_CTX_set_quiet_shutdown(tls->ssl_context(), 1);
             tls->enable_server_certificate_verification(options.verify_server && !has_stores);
             if (!options.ca_file.empty()) {
                 tls->set_ca_cert_path(options.ca_file);
@@ -381,7 +392,7 @@ Result<HttpResponse> HttpConnections::request(const HttpRequest& request,
             return fail(Errc::too_large, fmt::format("{}: the answer has more than {} bytes",
                                                      options.base_url, options.response_bytes_max));
         }
-        const bool is_stale = kept.is_used && attempt.failed_in_transit &&
+        const bool is_stale = kept.idle_since && attempt.failed_in_transit &&
                               response.error().code == Errc::connection_lost;
         if (!is_stale || !is_repeatable || cancellation.asked()) {
             return response;

@@ -12,6 +12,8 @@ constexpr std::size_t kAnswerBytesMax = 64 << 10;
 constexpr Duration kProbeTimeout = 1s;  // for the connection and for each silence
 constexpr Duration kFreshFor = 900ms;   // an answer is reused for this long
 constexpr Duration kForgetAfter = 60s;  // since the last question to a node
+// The nodes of a settled cluster are asked in turn, and their admin ports close after 60 s.
+constexpr Duration kProbeIdleMax = 55s;
 
 // Null when it is no object.
 kube::JsonPtr read_answer(const Result<runtime::HttpResponse>& response) {
@@ -56,6 +58,7 @@ NodeProbe::Node& NodeProbe::node_at(const Question& question) {
         options.stores = question.stores;
         options.connect_timeout = kProbeTimeout;
         options.read_timeout = kProbeTimeout;
+        options.idle_max = kProbeIdleMax;
         options.response_bytes_max = kAnswerBytesMax;
         options.threads = 1;
         options.requests_max = 4;

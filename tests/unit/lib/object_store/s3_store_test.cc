@@ -145,6 +145,17 @@ TEST_CASE("Connections are kept, and replaced when the server has closed them") 
     REQUIRE(rig.faults.connections == 3);
 }
 
+TEST_CASE("An idle connection is dropped before S3 would close it") {
+    SimulatedRig rig;
+    must(rig.put("a", "x"));
+    rig.world.run_for(10s);
+    must(rig.put("a", "x"));
+    REQUIRE(rig.faults.connections == 1);
+    rig.world.run_for(19s);
+    must(rig.put("a", "x"));
+    REQUIRE(rig.faults.connections == 2);
+}
+
 TEST_CASE("Another range than the one that was asked for is an error") {
     SimulatedRig rig;
     for (const HttpResponse& response :

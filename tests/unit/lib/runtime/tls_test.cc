@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "lib/http/http_client.h"
+#include "lib/http/http_server.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "tests/unit/lib/runtime/turns.h"
 
@@ -43,6 +44,10 @@ class TlsFixture {
         server->Get("/token", [](const httplib::Request& request, httplib::Response& response) {
             response.set_content(request.get_header_value("Authorization"), "text/plain");
         });
+        server->Post("/port", [](const httplib::Request& request, httplib::Response& response) {
+            response.set_content(std::to_string(request.remote_port), "text/plain");
+        });
+        server->set_keep_alive_timeout(60);
         port = server->bind_to_any_port("127.0.0.1");
         REQUIRE(port > 0);
         thread = std::thread([this] { server->listen_after_bind(); });
@@ -61,9 +66,9 @@ class TlsFixture {
         REQUIRE(files->replace_file(file("ca.pem"), certificate).has_value());
     }
 
-    Result<HttpResponse> call(HttpClient& client) {
+    Result<HttpResponse> call(HttpClient& client, HttpRequest request = {.path = "/token"}) {
         std::optional<Result<HttpResponse>> answer;
-        client.request({.path = "/token"},
+        client.request(std::move(request),
                        [&](Result<HttpResponse> response) { answer = std::move(response); });
         run_until(loop, [&] { return answer.has_value(); });
         return std::move(*answer);
@@ -110,10 +115,30 @@ TEST_CASE_METHOD(TlsFixture,
                  "a certificate for another name is refused unless verification is off") {
     serve("elsewhere");
     trust("elsewhere");
-    REQUIRE(call(*make_http_client(loop, options())).error().code == Errc::connection_lost);
+    const Error refusal = call(*make_http_client(loop, options())).error();
+    REQUIRE(refusal.code == Errc::connection_lost);
+    REQUIRE(refusal.message.contains("not trusted"));
     HttpClientOptions careless = options();
     careless.verify_server = false;
     REQUIRE(call(*make_http_client(loop, careless))->status == 200);
+}
+
+TEST_CASE_METHOD(TlsFixture, "a write is not sent on a connection that has been idle for long") {
+    serve("server");
+    trust("server");
+    const auto reuses_connection = [this](Duration idle_max) {
+        HttpClientOptions limited = options();
+        limited.idle_max = idle_max;
+        const auto client = make_http_client(loop, limited);
+        const HttpRequest write{.method = "POST", .path = "/port"};
+        const std::string first = call(*client, write).value().body;
+        const Instant later = loop.now() + 50ms;
+        run_until(loop, [&] { return loop.now() > later; });
+        return call(*client, write).value().body == first;
+    };
+    REQUIRE(reuses_connection(60s));
+    REQUIRE_FALSE(reuses_connection(1ms));
+    REQUIRE(HttpClientOptions().idle_max < HttpServerOptions().keep_alive);
 }
 
 TEST_CASE_METHOD(TlsFixture, "a missing file of authorities is named") {
