@@ -78,6 +78,7 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
         if (std::optional<tls::LoadedStores> stores = node.tls().loaded_stores()) {
             tls::add_loaded_stores(node.client_security().tls_context(), *stores);
             status["stores"] = *stores;
+            status["certificateNames"] = node.tls().served_names();
         }
         return runtime::AdminResponse{
             .status = 200,

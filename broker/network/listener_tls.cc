@@ -143,6 +143,22 @@ bool has_all(const std::vector<std::string>& names, const std::vector<std::strin
     });
 }
 
+std::set<std::string> alternative_names(const tls::Context& context) {
+    std::set<std::string> names;
+    for (const tls::Certificate& certificate : context.certificates()) {
+        names.insert(certificate.dns_names.begin(), certificate.dns_names.end());
+        names.insert(certificate.addresses.begin(), certificate.addresses.end());
+    }
+    return names;
+}
+
+// The same spelling always counts, also where clients would not match it, as with a final dot.
+bool is_certified(const tls::Context& context, const std::string& host) {
+    return alternative_names(context).contains(host) ||
+           std::ranges::any_of(context.certificates(),
+                               [&host](const auto& each) { return each.names_host(host); });
+}
+
 Status check_successor(const tls::Context& present, const tls::Context& next, const Config& config,
                        const Role& role) {
     const auto allows = [&](std::string_view key) {
@@ -210,6 +226,24 @@ Status ListenerTls::check(runtime::FileSystem& files, const Config& config,
         }
     }
     return {};
+}
+
+std::string ListenerTls::awaited_certificate(runtime::FileSystem& files, const Config& config,
+                                             const Listeners& listeners) {
+    for (const Role& role : roles_of(listeners)) {
+        const auto& advertised = listeners.find(role.name)->advertised;
+        const auto waits =
+            java::parse_boolean(*role.find(config, "millrace.ssl.await.certificate"));
+        if (!advertised || !waits.value_or(false)) {
+            continue;
+        }
+        const Result<SharedContext> context = load_context(files, config, role);
+        if (context && !is_certified(**context, advertised->host)) {
+            return fmt::format("the certificate of listener {} does not name {}", role.name,
+                               advertised->host);
+        }
+    }
+    return "";
 }
 
 ListenerTls::ListenerTls(runtime::Runtime runtime) : x_runtime(runtime) {}
@@ -315,6 +349,19 @@ std::optional<tls::LoadedStores> ListenerTls::loaded_stores() const {
         tls::add_loaded_stores(secured->context.get(), stores);
     }
     return x_is_loaded ? std::optional(std::move(stores)) : std::nullopt;
+}
+
+std::map<std::string, std::set<std::string>> ListenerTls::served_names() const {
+    std::map<std::string, std::set<std::string>> by_path;
+    for (const auto& [listener, secured] : x_listeners) {
+        const SharedContext& context = secured->context->current();
+        if (context && !context->settings().key_store.path.empty()) {
+            const std::set<std::string> own = alternative_names(*context);
+            auto& common = by_path.emplace(context->settings().key_store.path, own).first->second;
+            std::erase_if(common, [&own](const std::string& name) { return !own.contains(name); });
+        }
+    }
+    return by_path;
 }
 
 std::shared_ptr<const kafka::Principal> ListenerTls::secure(

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "broker/network/listeners.h"
@@ -19,6 +20,11 @@ class ListenerTls {
     // unread: their passwords may be in the coordinators. Errors: invalid_argument, naming listener and store.
     static Status check(runtime::FileSystem& files, const Config& config,
                         const Listeners& listeners);
+
+    // What a listener with millrace.ssl.await.certificate waits for; empty if none waits. Stores
+    // that cannot be read are left to load().
+    static std::string awaited_certificate(runtime::FileSystem& files, const Config& config,
+                                           const Listeners& listeners);
 
     explicit ListenerTls(runtime::Runtime runtime);
     ~ListenerTls();
@@ -54,6 +60,8 @@ class ListenerTls {
     std::map<std::string, WallTime> expiries() const;
     // None before load().
     std::optional<tls::LoadedStores> loaded_stores() const;
+    // By the path of a key store, the alternative names that all of its listeners serve now.
+    std::map<std::string, std::set<std::string>> served_names() const;
 
  private:
     struct Secured;

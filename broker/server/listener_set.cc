@@ -74,6 +74,24 @@ Status ListenerSet::prepare() {
     return excuse_if_stored(config(), load_logins());
 }
 
+void ListenerSet::when_certified(std::function<void()> then, const std::string& logged) {
+    constexpr Duration kLookEvery = 500ms;
+    const std::string awaited = [this] {
+        const auto exemption = allow_reading_security_files();
+        return ListenerTls::awaited_certificate(x_runtime.files, config(), x_listeners);
+    }();
+    if (awaited.empty()) {
+        then();
+        return;
+    }
+    if (awaited != logged) {
+        log_info("tls", "{}; the broker registers once the key store has one that does", awaited);
+    }
+    x_certificate_timer = x_runtime.loop.run_after(
+        kLookEvery,
+        x_life.guard([this, then = std::move(then), awaited] { when_certified(then, awaited); }));
+}
+
 Status ListenerSet::bind_stored(const controller::ConfigMap& stored, const std::string& path) {
     // Mistakes in these settings are logged later, when all settings are loaded.
     settings::BrokerConfig merged = x_config;
@@ -189,6 +207,7 @@ void ListenerSet::reconfigure_security() {
 }
 
 void ListenerSet::stop() {
+    x_runtime.loop.cancel(x_certificate_timer);
     x_is_serving = false;
     x_acceptor->stop();
 }

@@ -2,6 +2,7 @@
 // broker's settings in the coordinators may replace them, also at run time (KIP-226).
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +23,9 @@ class ListenerSet {
     Status prepare();
     // Binds the listeners of the file. Errors: those of Acceptor::bind.
     Status bind() { return open(x_listeners); }
+    // Calls `then` once no listener waits for a certificate that names its advertised host, which
+    // is usually at once. It is not called after stop(). `logged` is the wait that the log has.
+    void when_certified(std::function<void()> then, const std::string& logged = "");
     // Binds the listeners of `stored`, the broker's settings in the znode `path`, if they differ
     // from those of the file. Errors: those of Acceptor::bind.
     Status bind_stored(const controller::ConfigMap& stored, const std::string& path);
@@ -70,6 +74,8 @@ class ListenerSet {
     std::shared_ptr<PeerLogin> x_peer_login = std::make_shared<PeerLogin>();
     kafka::ClientOptions x_peer_client;
     std::unique_ptr<Acceptor> x_acceptor;
+    runtime::TimerId x_certificate_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::server

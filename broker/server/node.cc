@@ -103,7 +103,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     TRY(x_directories.open(on_progress, processors));
     TRY(x_history.open(directories()));
     TRY(x_listeners.bind());
-    x_session.start();
+    x_listeners.when_certified([this] { x_session.start(); });
     return {};
 }
 

@@ -77,6 +77,14 @@ std::vector<Setting> store_settings() {
          for_one_broker},
         {"ssl.truststore.type", T::text, "JKS",
          "The format of the truststore file: JKS, PKCS12 or PEM", for_one_broker},
+    });
+}
+
+std::vector<Setting> own_tls_settings() {
+    return honoured({
+        {"millrace.ssl.await.certificate", T::boolean, "false",
+         "Whether a starting broker registers only once the listener's certificate names its "
+         "advertised host"},
         {"millrace.ssl.crl.location",
          T::list,
          {},
@@ -140,6 +148,7 @@ std::vector<Setting> tls_settings() {
                                {{"ssl.protocol", T::text, "TLSv1.3",
                                  "The protocol of Java's TLS context", for_one_broker}}));
     append(all, store_settings());
+    append(all, own_tls_settings());
     append(all, encoder_settings());
     return all;
 }
