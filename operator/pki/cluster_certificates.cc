@@ -141,6 +141,17 @@ void load_clients_authority(PkiContext& context, const kube::JsonPtr& object,
         });
 }
 
+// This only saves time: brokers and the status wait for the certificate however late it comes.
+reconcile::PatchMetadata notify_kubelet(const std::string& pod, const std::set<std::string>& names,
+                                        const std::string& node) {
+    const std::size_t hash = std::hash<std::string>()(fmt::format("{}", fmt::join(names, ",")));
+    return {.kind = "Pod",
+            .name = pod,
+            .annotations = {{std::string(resources::kAnnotationCertificateNames),
+                             fmt::format("{:x}", hash)}},
+            .node = node};
+}
+
 // Issues key stores for the nodes of one role and collects the actions that store them.
 struct Issuer {
     const PkiContext& context;
@@ -173,7 +184,8 @@ struct Issuer {
         const kube::JsonPtr cached = context.caches.find("Secret", wanted.name);
         const Secret before = cached ? read_secret(*cached) : Secret();
         std::string store = before.entry(kKeyStoreEntry);
-        if (needs_key(store, request)) {
+        const bool is_reissued = needs_key(store, request);
+        if (is_reissued) {
             rsa_keys += certificates.key_algorithm == api::KeyAlgorithm::rsa ? 1 : 0;
             const Result<KeyPair> pair =
                 issue(certificates.authority, request, make_key(certificates.key_algorithm));
@@ -192,8 +204,13 @@ struct Issuer {
         if (wanted.entries != before.entries ||
             (cached && kube::value_at(*cached, {"metadata", "ownerReferences"}).empty())) {
             // Only a Secret that is missing or awaited holds up the pod when it is refused.
-            actions.emplace_back(reconcile::ApplyObject{kube::to_text(secret_object(wanted)),
-                                                        cached && !is_awaited ? "" : node});
+            const std::string held = cached && !is_awaited ? "" : node;
+            actions.emplace_back(
+                reconcile::ApplyObject{kube::to_text(secret_object(wanted)), held});
+            if (is_reissued && role == Role::broker &&
+                context.caches.find("Pod", {cluster.name_space, node})) {
+                actions.emplace_back(notify_kubelet(node, request.names, held));
+            }
         }
     }
 

@@ -183,6 +183,10 @@ std::string certificates_name(const Node& node) {
     return node.name() + "-tls";
 }
 
+std::string certificate_wait_setting(std::string_view listener) {
+    return fmt::format("listener.name.{}.millrace.ssl.await.certificate=true", listener);
+}
+
 std::string encoder_secret_name(std::string_view cluster) {
     return fmt::format("{}-password-encoder", cluster);
 }

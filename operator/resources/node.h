@@ -66,6 +66,9 @@ inline constexpr std::string_view kAnnotationPoolRestart = "millrace.dev/pool-re
 inline constexpr std::string_view kAnnotationTls = "millrace.dev/tls";  // of a pod; absent: off
 // Of a pod: Node::encoder_version.
 inline constexpr std::string_view kAnnotationEncoder = "millrace.dev/password-encoder";
+// Of a pod: a hash of the names in its certificate. A change makes the kubelet renew the mounted
+// Secret at once, and not a minute later.
+inline constexpr std::string_view kAnnotationCertificateNames = "millrace.dev/certificate-names";
 // Of a pod: Node::machine_needs and Node::machine_values, as JSON objects.
 inline constexpr std::string_view kAnnotationMachineNeeds = "millrace.dev/machine-needs";
 inline constexpr std::string_view kAnnotationMachineValues = "millrace.dev/machine-values";
@@ -131,6 +134,8 @@ struct Node {
     bool starts_with_features = false;
     // The same for the argument that closes a cluster without topics until it is restored.
     bool expects_restore = false;
+    // The listeners that get certificate_wait_setting(). They are not in the settings hash either.
+    std::vector<std::string> certified_listeners{};
     // The broker's file ends with kRetentionHoldLine, which is not in `files` nor in the hash.
     bool holds_retention = false;
     std::vector<Port> ports;
@@ -174,6 +179,8 @@ std::string claim_name(const Node& node);
 
 // Name of the Secret with a node's key and certificates.
 std::string certificates_name(const Node& node);
+// Keeps a starting broker from registering until the listener's certificate names its address.
+std::string certificate_wait_setting(std::string_view listener);
 
 // The Secret with the password.encoder.secret of a cluster's brokers, and its entry.
 std::string encoder_secret_name(std::string_view cluster);

@@ -68,6 +68,10 @@ json container_arguments(const Node& node) {
         arguments.push_back("--override");
         arguments.push_back("millrace.restore.expected=true");
     }
+    for (const std::string& listener : node.certified_listeners) {
+        arguments.push_back("--override");
+        arguments.push_back(certificate_wait_setting(listener));
+    }
     return arguments;
 }
 

@@ -5,7 +5,11 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
+#include "lib/base/ip_address.h"
+#include "lib/base/text.h"
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/cluster/listeners.h"
 #include "operator/resources/registry.h"
 #include "operator/state/machine_reader.h"
 #include "operator/state/origin_reader.h"
@@ -166,6 +170,36 @@ std::vector<resources::Port> ports_of(const json& pod, resources::Role role) {
     return ports;
 }
 
+// Expands a host in a broker's arguments as the kubelet does. It is empty while that is not known.
+std::string expanded_host(std::string host, const reconcile::PodView& view) {
+    if (host == resources::kHostAddress) {
+        return view.host_ip;
+    }
+    if (host.starts_with("$(")) {
+        host = value_or(view.machine.values, std::string(trim_text(host, "$()")), "");
+    }
+    return std::string(trim_text(host, "[]"));
+}
+
+void read_certified_hosts(const json& container, reconcile::PodView& view) {
+    constexpr std::string_view kAdvertised = "advertised.listeners=";
+    const auto words = to_set<std::string>(value_at(container, {"args"}),
+                                           [](const json& word) { return text_at(word, {}); });
+    for (const std::string& word : words) {
+        if (!word.starts_with(kAdvertised)) {
+            continue;
+        }
+        for (const std::string& entry : words_of(word.substr(kAdvertised.size()), ",")) {
+            const std::string name = lower_case(entry.substr(0, entry.find(':')));
+            const std::string address = entry.substr(entry.rfind('/') + 1);
+            if (words.contains(resources::certificate_wait_setting(name))) {
+                view.certified_hosts.push_back(
+                    expanded_host(address.substr(0, address.rfind(':')), view));
+            }
+        }
+    }
+}
+
 // What was asked of a pod beside its settings.
 void read_requests(const json& pod, reconcile::PodView& view) {
     const json& annotations = value_at(pod, {"metadata", "annotations"});
@@ -262,6 +296,11 @@ reconcile::PodView read_pod(const json& pod) {
     read_containers(pod, view);
     read_refusal(pod, view);
     read_pod_machine(pod, view);
+    for (const json& container : value_at(pod, {"spec", "containers"})) {
+        if (text_at(container, {"name"}) == name_of(resources::Role::broker)) {
+            read_certified_hosts(container, view);
+        }
+    }
     constexpr std::size_t kStatusMessageMax = 400;  // status fields take 512 characters
     view.message.resize(std::min(view.message.size(), kStatusMessageMax));
     return view;
@@ -331,6 +370,12 @@ reconcile::BrokerReport read_broker_report(const json& answer) {
         }
     }
     report.knows_admin_tls = kube::flag_at(answer, {"knowsAdminTls"});
+    for (const auto& [path, names] : value_at(answer, {"certificateNames"}).items()) {
+        if (path.substr(path.rfind('/') + 1) == reconcile::kKeyStoreEntry) {
+            report.served_names = to_set<std::string>(
+                names, [](const json& name) { return java_address(text_at(name, {})); });
+        }
+    }
     if (const json& features = kube::value_at(answer, {"features"}); features.is_object()) {
         api::FeaturesStatus& status = report.features.emplace();
         for (const kafka::FeatureInfo& info : kafka::kFeatures) {

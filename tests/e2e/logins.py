@@ -1,11 +1,16 @@
 """A cluster with TLS, logins and ACLs. One user comes from a pod with a certificate, one from this machine, through node ports, with a
 password."""
 import base64
+import contextlib
+import socket
+import ssl
 import tempfile
 
+from harness.cluster_life import is_ready
 from harness.waiting import eventually
-from namespace import Namespace, is_settled, resource
-from testbed import PATIENCE, PROGRAMS, run
+from machines import condition_of
+from namespace import Namespace, is_settled, name_of, resource
+from testbed import PATIENCE, PROGRAMS, host_and_port, run
 
 CLUSTER, TOPIC = "vault", "payments"
 INSIDE, OUTSIDE = 0, 1  # among the listeners
@@ -28,7 +33,7 @@ class Logins:
 
     def steps(self):
         return [("apply", self.apply), ("node-port-and-password", self.write_from_outside), ("certificate", self.read_from_inside),
-                ("delete", self.space.empty)]
+                ("late-certificate", self.move_with_late_secrets), ("delete", self.space.empty)]
 
     def apply(self):
         listeners = [{"name": "inside", "port": 9093, "tls": True, "authentication": {"type": "tls"}},
@@ -84,3 +89,54 @@ class Logins:
                                   "--consumer.config", "/tmp/audit.properties", "--group", "audit", "--from-beginning",
                                   "--max-messages", len(LINES), "--timeout-ms", 60_000)
         assert sorted(printed.splitlines()) == sorted(LINES), printed
+
+    @contextlib.contextmanager
+    def late_secret(self, name):
+        """The kubelet writes the pod's certificates into a file system that the container does not see."""
+        pod = self.space.get("pod", name)
+        machine, volume = pod["spec"]["nodeName"], f"/var/lib/kubelet/pods/{pod['metadata']['uid']}/volumes/kubernetes.io~secret/tls"
+        self.space.testbed.on_machine(machine, "mount", "-t", "tmpfs", "tmpfs", volume)
+        yield
+        self.space.testbed.on_machine(machine, "umount", "--lazy", volume)
+        self.space.kubectl("annotate", "pod", name, "looked-at=again")
+
+    def move_unnoticed(self, name):
+        """Starts a broker on a machine that had none, and leaves the cluster paused. Returns the address of that machine."""
+        testbed = self.space.testbed
+        machines = {name_of(node) for node in testbed.api.ask("GET", "/api/v1/nodes")["items"]}
+        free = min(machines - {pod["spec"]["nodeName"] for pod in self.space.pods("broker").values()})
+        testbed.kubectl("cordon", *machines)
+        self.space.kubectl("delete", "pod", name)
+        eventually(lambda: self.space.get("pod", name), PATIENCE, 0.1, what="the next pod exists")
+        self.space.patch("kcl", CLUSTER, {"spec": {"paused": True}})
+        eventually(lambda: condition_of(self.space.get("kcl", CLUSTER), "Paused"), PATIENCE, 0.1, what="the cluster is paused")
+        testbed.kubectl("uncordon", free)
+        eventually(lambda: self.space.get("pod", name)["status"]["phase"] == "Running", PATIENCE, 0.1, what="the next pod runs")
+        testbed.kubectl("uncordon", *machines)
+        return self.space.get("pod", name)["status"]["hostIP"]
+
+    def move_with_late_secrets(self):
+        """A new machine is advertised once its broker has the certificate, and is in the status once the other broker has it too."""
+        staying, moving = sorted(self.space.pods("broker"))
+        address = self.move_unnoticed(moving)
+        before = self.secret(f"{moving}-tls", "key-store.pem")
+        with self.late_secret(staying):
+            with self.late_secret(moving):
+                self.space.patch("kcl", CLUSTER, {"spec": {"paused": None}})
+                eventually(lambda: self.secret(f"{moving}-tls", "key-store.pem") != before, PATIENCE, 0.1, what="the certificate is issued")
+                eventually(lambda: f"does not name {address}" in self.space.kubectl("logs", moving).stdout, PATIENCE, 0.1,
+                           what="the broker says what it waits for")
+                told = self.from_outside(self.secret("till", "sasl.jaas.config"), "kafka-broker-api-versions.sh", "--command-config")
+                assert told.returncode == 0 and told.stdout.count("(id: ") == 1, f"{told.stdout[:300]}{told.stderr}"
+                assert not is_ready(self.space.get("pod", moving))
+            awaited = f"{staying} to load a certificate that names {address}"
+            eventually(lambda: awaited in condition_of(self.space.get("kcl", CLUSTER), "Ready")["message"], PATIENCE, 0.1,
+                       what=f"the cluster waits for {awaited}")
+            assert host_and_port(address, "") not in self.space.bootstrap(CLUSTER, OUTSIDE)
+            self.write_from_outside()
+        self.space.wait_settled()
+        assert host_and_port(address, "") in self.space.bootstrap(CLUSTER, OUTSIDE)
+        context = ssl.create_default_context(cadata=self.secret(f"{CLUSTER}-cluster-ca-cert", "ca.crt"))
+        for pod in self.space.pods("broker").values():
+            with socket.create_connection((pod["status"]["podIP"], 9094), PATIENCE) as connection:
+                context.wrap_socket(connection, server_hostname=address).close()

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/text.h"
 #include "operator/reconcile/cluster/derived_names.h"
@@ -28,6 +29,11 @@ constexpr std::int64_t kPortMax = 65535;
 
 bool is_between_brokers(const ListenerSpec& listener) {
     return listener.name == kInterPlain || listener.name == kInterTls;
+}
+
+// Whether the operator's certificates get the listener's addresses, perhaps after a pod is created.
+bool has_certified_addresses(const ListenerSpec& listener) {
+    return listener.tls && listener.certificate.secret.empty() && listener.type != "internal";
 }
 
 // Where clients find a Service. The host is empty, or the port 0, while Kubernetes has not given it.
@@ -175,12 +181,50 @@ std::set<std::string> names_of(const ClusterInput& input, const Node& node) {
             names.insert(address_of(input, bootstrap).host);
         }
     }
+    // An outdated pod advertises its former addresses, and waits for them if its container restarts.
+    if (const PodView* pod = find_pod(input.pods, node.name())) {
+        names.insert(pod->certified_hosts.begin(), pod->certified_hosts.end());
+    }
     std::erase_if(names, [](const std::string& name) { return name.starts_with("$("); });
     names.erase("");
     return names;
 }
 
-std::string bootstrap_of(const ClusterInput& input, const ListenerSpec& listener) {
+// A bootstrap address leads to any broker that serves. Returns one whose certificate may lack the
+// host, or null. A broker that does not answer takes no address out of the status.
+const PodView* uncertified_broker(const ClusterInput& input, const ListenerSpec& listener,
+                                  const Address& address) {
+    const auto* shown =
+        find_by(input.cluster.status.listeners, listener.name, &api::ListenerStatus::name);
+    const bool is_shown =
+        shown != nullptr && std::ranges::count(words_of(shown->bootstrap, ","),
+                                               with_domain(input, listener, address).text()) > 0;
+    const std::string host = java_address(address.host);
+    return find_by(input.pods, true, [&](const PodView& pod) {
+        const BrokerReport* report = find_by(input.reports, pod.node_id, &BrokerReport::broker_id);
+        if (report != nullptr && report->served_names) {
+            return serves(pod) && !report->served_names->contains(host);
+        }
+        // An answer without a controller may be from before the broker loaded its certificate.
+        return serves(pod) && !is_shown && (report == nullptr || !report->controller_id);
+    });
+}
+
+// `awaited` gets the reason if an address is left out because a certificate lacks it.
+std::string bootstrap_of(const ClusterInput& input, const ListenerSpec& listener,
+                         std::string& awaited) {
+    const auto is_certified = [&](const Address& address) {
+        const PodView* pod = has_certified_addresses(listener)
+                                 ? uncertified_broker(input, listener, address)
+                                 : nullptr;
+        if (pod != nullptr) {
+            awaited = fmt::format(
+                "listener {} waits for {} to load a certificate that names {}; if that takes "
+                "more than a few minutes, look at its kubelet and its log, or delete the pod",
+                listener.name, pod->name, address.host);
+        }
+        return pod == nullptr;
+    };
     const bool is_local = input.environment.addressing == Addressing::pod_ip;
     const Address service =
         listener.type == "internal"
@@ -188,14 +232,17 @@ std::string bootstrap_of(const ClusterInput& input, const ListenerSpec& listener
             : address_of(input, listener_service(input.cluster, listener));
     const bool by_machines = service.host == resources::kHostAddress;
     if (!by_machines && (leaves_kubernetes(listener) || !is_local)) {
-        return service.is_known() ? with_domain(input, listener, service).text() : "";
+        return service.is_known() && is_certified(service)
+                   ? with_domain(input, listener, service).text()
+                   : "";
     }
     constexpr std::size_t kAddressesMax = 64;
     std::vector<std::string> addresses;
     for (const PodView& pod : input.pods) {
         const Address one{by_machines ? machine_host(input, pod, listener) : pod.ip, service.port};
         if (serves(pod) && one.is_known() && addresses.size() < kAddressesMax &&
-            std::ranges::find(addresses, one.text()) == addresses.end()) {
+            std::ranges::find(addresses, one.text()) == addresses.end() &&
+            (!by_machines || is_certified(one))) {
             addresses.push_back(one.text());
         }
     }
@@ -296,6 +343,10 @@ std::string give_listeners(const ClusterInput& input, const ListenerLayout& layo
             bound.push_back(fmt::format("{}://{}:{}", name, resources::kAnyAddress, listener.port));
             told.push_back(fmt::format("{}://{}", name, address.text()));
             node.ports.push_back({listener.name, listener.port});
+            // A broker with data must not wait for a certificate that cannot be issued.
+            if (has_certified_addresses(listener) && input.certificates_problem.empty()) {
+                node.certified_listeners.push_back(listener.name);
+            }
         }
     }
     node.mounts_certificates = layout.needs_certificates;
@@ -330,7 +381,8 @@ void plan_listeners(const ClusterInput& input, const std::vector<PoolNodes>& poo
     plan.status.admin_tls = layout.needs_certificates && knows_admin_tls(input);
     plan.status.listeners.clear();
     for (const ListenerSpec& listener : listeners_of(input.cluster.spec)) {
-        plan.status.listeners.push_back({listener.name, bootstrap_of(input, listener)});
+        plan.status.listeners.push_back(
+            {listener.name, bootstrap_of(input, listener, plan.awaited_certificate)});
     }
     stamp_or_withdraw(plan.status.conditions, "Unprotected", open_ways(input, layout),
                       input.cluster.metadata.generation, input.environment.now);

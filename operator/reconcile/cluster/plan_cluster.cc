@@ -254,6 +254,9 @@ api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& p
         return not_ready("PartitionsOffline", fmt::format("{} partitions have no leader",
                                                           plan.status.offline_partitions));
     }
+    if (!plan.awaited_certificate.empty()) {
+        return not_ready("WaitingForListener", plan.awaited_certificate);
+    }
     const std::string& waiting = plan.status.rollout.waiting_for;
     const std::string doing = waiting.empty() ? drain_activity(plan) : "; waiting for " + waiting;
     return with_reservations(

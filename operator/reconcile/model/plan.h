@@ -82,6 +82,8 @@ struct PodView {
     PodOrigin origin{};
     std::string init_container{};   // the one that runs; empty: none
     std::string sidecar_problem{};  // why it is not ready although its server is; empty: none
+    // What it advertises on its resources::Node::certified_listeners.
+    std::vector<std::string> certified_hosts{};
 };
 
 // A reconfiguration of an ensemble: one request, which is refused when the members are others by then.
@@ -212,6 +214,7 @@ struct ClusterInput {
 };
 struct ClusterPlan {
     std::vector<WantedCertificate> certificates;  // to be in their Secrets before the actions
+    std::string awaited_certificate;  // why status.listeners lacks an address; empty: it has all
     // What ClusterInput::risks lacks. The plan is safe as it is; made again with the answers it gets further.
     std::vector<NodeIds> risk_questions;
     BrokerRequests requests;  // the same for ClusterInput::answers; they are sent first

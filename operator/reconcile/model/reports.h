@@ -36,6 +36,9 @@ struct BrokerReport {
     std::optional<HeldBytes> held{};                // none: it does not hold retention
     std::set<kafka::Feature> lowering{};  // their level is 0, and the brokers still clean up
     bool knows_tier = false;              // its image has tiered storage
+    // The names in the operator's certificate that it serves, with addresses as java_address()
+    // spells them. None: it serves no such certificate, or its image does not tell.
+    std::optional<std::set<std::string>> served_names{};
 };
 
 // The values that a broker has under one name of a setting, strongest first. Hidden ones are empty.

@@ -119,15 +119,6 @@ MachineValues values_for(const ClusterInput& input, const PodView& pod) {
     return values;
 }
 
-// Whether a starting pod needs only the annotation. It makes the kubelet renew the mounted
-// certificate, which has just got the pod's status.hostIP.
-bool awaits_certificate(const ClusterInput& input, const PodView& pod) {
-    return pod.machine.needs.empty() && !pod.ready && !pod.host_ip.empty() &&
-           std::ranges::any_of(input.cluster.spec.listeners, [](const api::ListenerSpec& listener) {
-               return listener.tls && listener.type == "nodeport";
-           });
-}
-
 }  // namespace
 
 NodeCheck wanted_node_check(const ClusterInput& input) {
@@ -172,9 +163,6 @@ std::string give_machine_values(const ClusterInput& input, const api::BrokerPool
     }
     const PodMachine& machine = pod->machine;
     node.machine_values = values_for(input, *pod);
-    if (node.machine_values.empty() && awaits_certificate(input, *pod)) {
-        node.machine_values[resources::kMachineVariable] = machine.name;
-    }
     const std::string key = value_or_empty(machine.needs, resources::kRackVariable);
     if (!node.machine_values.empty() || key.empty() || (!machine.node && !machine.is_denied)) {
         return "";

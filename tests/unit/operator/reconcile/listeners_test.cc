@@ -6,7 +6,7 @@ namespace millrace::kube_operator::reconcile::listeners_test {
 namespace {
 
 using namespace cluster_fixture;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 std::vector<resources::Node> brokers_of(const ClusterInput& input) {
     return wanted_brokers(input, "zoo:2181/default-demo").front().nodes;
@@ -164,6 +164,86 @@ TEST_CASE("templates give each broker its address, and its certificate the names
         REQUIRE(names.contains(name));
     }
     REQUIRE(!names.contains("$(HOST_IP)"));
+}
+
+// Two brokers on two machines, whose certificates name only the first one.
+ClusterInput with_tls_listener(const std::string& type) {
+    ClusterInput input = fresh(2);
+    input.cluster.spec.listeners = {{"out", 9094, type, true}};
+    input.services = {{"demo-brokers-0-out", {"s0", "out", 0, 32100, "b0.example.org"}},
+                      {"demo-brokers-1-out", {"s1", "out", 1, 32101, "b1.example.org"}},
+                      {"demo-out-bootstrap", {"s2", "out", std::nullopt, 32000, "lb.example.org"}}};
+    input = running(input);
+    input.pods[0].host_ip = "192.0.2.7";
+    input.pods[1].host_ip = "fd00::8";
+    for (BrokerReport& report : input.reports) {
+        report.served_names.emplace().insert("192.0.2.7");
+    }
+    return input;
+}
+
+// The bootstrap address, and the reason of the condition Ready.
+std::string published(const ClusterInput& input) {
+    const api::KafkaClusterStatus status = plan_cluster(input).status;
+    return status.listeners.at(0).bootstrap + " " +
+           api::find_condition(status.conditions, "Ready")->reason;
+}
+
+TEST_CASE("a machine is in the status only once every serving broker's certificate names it") {
+    ClusterInput input = with_tls_listener("nodeport");
+    input.reports[1].served_names->insert("fd00:0:0:0:0:0:0:8");
+    REQUIRE(published(input) == "192.0.2.7:32000 WaitingForListener");
+    SECTION("the other broker loads its certificate") {
+        input.reports[0].served_names = input.reports[1].served_names;
+    }
+    SECTION("its image does not tell") {
+        input.reports[0].served_names.reset();
+    }
+    SECTION("the certificate is the user's") {
+        input.cluster.spec.listeners[0].certificate.secret = "own";
+    }
+    SECTION("a broker that does not answer neither adds nor removes an address") {
+        input.reports[0] = {.broker_id = 0};
+        input.reports[1].controller_id = 1;
+        REQUIRE(published(input) == " WaitingForListener");
+        input.reports.erase(input.reports.begin());
+        REQUIRE(published(input) == " WaitingForListener");
+        input.cluster.status.listeners = {{"out", "192.0.2.7:32000,[fd00::8]:32000"}};
+    }
+    REQUIRE(published(input) == "192.0.2.7:32000,[fd00::8]:32000 Serving");
+}
+
+TEST_CASE("a load balancer is in the status only once the served certificates name it") {
+    ClusterInput input = with_tls_listener("loadbalancer");
+    input.reports[0].served_names->insert("lb.example.org");
+    REQUIRE(published(input) == " WaitingForListener");
+    REQUIRE(plan_cluster(input).certificates.at(1).names.contains("lb.example.org"));
+    input.pods[1].ready = false;
+    REQUIRE(published(input) == "lb.example.org:9094 Starting");
+}
+
+TEST_CASE("a new pod waits for a certificate that the operator can issue, and none is rolled") {
+    ClusterInput input = with_tls_listener(GENERATE("nodeport", "loadbalancer"));
+    resources::Node node = brokers_of(input)[0];
+    REQUIRE_THAT(resources::pod(node),
+                 Contains("listener.name.out.millrace.ssl.await.certificate=true"));
+    node.certified_listeners.clear();
+    REQUIRE(node.settings_hash() == input.pods[0].settings_hash);
+    SECTION("the certificate is the user's") {
+        input.cluster.spec.listeners[0].certificate.secret = "own";
+    }
+    SECTION("the CA is of no use") {
+        input.certificates_problem = "there is no ca.key";
+    }
+    REQUIRE_THAT(resources::pod(brokers_of(input)[0]), !Contains("await.certificate"));
+}
+
+TEST_CASE("a certificate keeps the address that an outdated pod advertises") {
+    ClusterInput input = with_tls_listener("loadbalancer");
+    input.pods[0].certified_hosts = {"former.example.org"};
+    const std::set<std::string> names = plan_cluster(input).certificates.at(0).names;
+    REQUIRE(names.contains("former.example.org"));
+    REQUIRE(names.contains("b0.example.org"));
 }
 
 TEST_CASE("Services of brokers and listeners that are gone are deleted") {

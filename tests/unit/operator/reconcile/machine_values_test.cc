@@ -9,7 +9,7 @@ namespace millrace::kube_operator::reconcile::machine_values_test {
 namespace {
 
 using namespace cluster_fixture;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 constexpr const char* kZone = "topology.kubernetes.io/zone";
 
@@ -203,13 +203,6 @@ TEST_CASE("a node port advertises the preferred address of the Node, and has it 
     input.nodes_problem = "set rbac.nodes";
     REQUIRE_THAT(readiness(input), Contains("preferredNodePortAddressType of listener out"));
     REQUIRE(deleted_pods(plan_cluster(input)).empty());
-
-    // Without a type, only a pod that is starting is annotated, to have its certificate renewed.
-    input.cluster.spec.listeners[0].address_type.clear();
-    input = running(input, "a");
-    REQUIRE(count_patches(input) == 0);
-    input.pods[0].ready = false;
-    REQUIRE(count_patches(input) == 1);
 }
 
 }  // namespace millrace::kube_operator::reconcile::machine_values_test

@@ -1,12 +1,13 @@
-// Listing routes on API servers that lack their kinds, or deny the operator access to them.
+// Reading the hosts of listeners, and listing routes on API servers that lack or deny their kinds.
 #include "operator/state/network_reader.h"
 
+#include "operator/state/resource_reader.h"
 #include "tests/unit/operator/server/fake_api.h"
 
 namespace millrace::kube_operator::server::network_reader_test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 struct PartialApi : FakeApi {
     using FakeApi::FakeApi;
@@ -19,6 +20,27 @@ struct PartialApi : FakeApi {
 
     std::map<std::string, Error> errors;  // by API version
 };
+
+TEST_CASE("the hosts that a certificate must name are read from the pod") {
+    json pod = json::parse(R"({"spec": {"containers": [{"name": "broker"}]},
+                               "status": {"hostIP": "192.0.2.7"}})");
+    pod["metadata"]["annotations"]["millrace.dev/machine-values"] = R"({"M": "[fd00::1]"})";
+    json& arguments = pod["spec"]["containers"][0]["args"];
+    arguments.push_back("advertised.listeners=A://$(HOST_IP):1,B://$(M):2,C://lb:3,OWN://other:4");
+    for (const char* listener : {"a", "b", "c"}) {
+        arguments.push_back(resources::certificate_wait_setting(listener));
+    }
+    REQUIRE(read_pod(pod).certified_hosts ==
+            std::vector<std::string>{"192.0.2.7", "fd00::1", "lb"});
+}
+
+TEST_CASE("only the names in the operator's certificate are read from a broker's status") {
+    const json status = json::parse(R"({"certificateNames": {
+        "/tls/key-store.pem": ["fd00::1", "lb"], "/tls/own.pem": ["other"]}})");
+    REQUIRE(read_broker_report(status).served_names.value() ==
+            std::set<std::string>{"fd00:0:0:0:0:0:0:1", "lb"});
+    REQUIRE_FALSE(read_broker_report(json::object()).served_names.has_value());
+}
 
 TEST_CASE("each kind of route is listed in a version that the API server has") {
     testing::ManualLoop loop;
