@@ -1,5 +1,4 @@
 """Deletes a namespace with its volumes, and restores its cluster from MinIO into another one, which has fewer brokers."""
-import atexit
 import contextlib
 import datetime
 import pathlib
@@ -92,7 +91,7 @@ class Restore:
         space.open_toolbox()
 
     def apply(self):
-        atexit.register(self.servers.close)
+        self.testbed.servers.callback(self.servers.close)
         folder = pathlib.Path(self.servers.enter_context(tempfile.TemporaryDirectory(prefix="e2e-restore-")))
         self.store = self.servers.enter_context(HostMinio(folder / "minio", self.testbed.host_ip))
         self.create(self.lost, 3)

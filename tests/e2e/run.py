@@ -9,8 +9,6 @@ import os
 import shutil
 import signal
 import sys
-import time
-import traceback
 
 from gitops import GitOps
 from harness.strimzi_files import import_files
@@ -19,6 +17,7 @@ from logins import Logins
 from machines import Machines
 from network import Network
 from one_release import OneRelease
+from operator_log import OperatorLog
 from previous_release import PreviousRelease
 from production import Production
 from quickstart import Quickstart
@@ -31,6 +30,7 @@ from teams import Teams
 from testbed import CLUSTER, KEPT, PROGRAMS, ROOT, Testbed
 from tiered import Tiered
 from volume_backup import VolumeBackup
+from walk import Walk, named_steps, steps_of_parts
 
 
 def check_import(testbed):
@@ -40,8 +40,8 @@ def check_import(testbed):
     assert accepted > 0 and not refused, refused
 
 
-def all_steps(testbed):
-    """By name, in their order. A step fails by whatever it raises; a text that it returns is printed."""
+def all_parts(testbed):
+    """The steps of each part, in their order."""
     release = Release(testbed)
     parts = {"setup": testbed.steps(),
              "chart": [("install", release.install), ("rights", release.check_rights), ("helm-test", release.test),
@@ -67,24 +67,7 @@ def all_steps(testbed):
              "end": [("uninstall", release.uninstall)],
              "one-release": OneRelease(testbed, release).steps(),
              "previous-release": PreviousRelease(testbed, release).steps()}
-    return {f"{part}/{name}": step for part, steps in parts.items() for name, step in steps}
-
-
-def walk(steps):
-    """Prints a line for each step; the first that fails ends the walk. (passed, failed)"""
-    for number, (name, step) in enumerate(steps):
-        began = time.monotonic()
-        try:
-            remark = step()
-        except Exception as error:
-            (KEPT / "failure.txt").write_text(traceback.format_exc(), encoding="utf-8")
-            print(f"FAIL  {name:<36}{time.monotonic() - began:6.1f} s\n{error!r}", flush=True)
-            rest = [name for name, _ in steps[number + 1:]]
-            if rest:
-                print(f"not run: {' '.join(rest)}")
-            return number, 1
-        print(f"ok    {name:<36}{time.monotonic() - began:6.1f} s" + (f"   {remark}" if isinstance(remark, str) else ""), flush=True)
-    return len(steps), 0
+    return parts
 
 
 def print_figures(figures):
@@ -94,38 +77,51 @@ def print_figures(figures):
         print("".join(f"{what:<56}{measured:<24}{target}\n" for what, measured, target in figures))
 
 
+class Terminated(BaseException):
+    """Ends the run, and not only a step."""
+
+
+def terminate(*_):
+    raise Terminated
+
+
 def main():
     parser = argparse.ArgumentParser(description="The operator on a real Kubernetes.")
     parser.add_argument("steps", nargs="*", metavar="STEP", help="only these steps (production/rebalance) or parts (setup); the cluster stays")
-    parser.add_argument("--keep", action="store_true", help="leave the cluster running")
+    parser.add_argument("--parts", nargs="+", metavar="PART", help="only these parts, with the setup and the chart that they need")
+    parser.add_argument("--keep", action="store_true", help="leave the cluster running, and stop at the first step that breaks off")
     parser.add_argument("--list", action="store_true", help="print the names of the steps")
     options = parser.parse_args()
+    if options.steps and options.parts:
+        parser.error("give either steps or --parts")
     testbed = Testbed()
-    steps = all_steps(testbed)
+    parts = all_parts(testbed)
+    try:
+        chosen = named_steps(parts, options.steps) or steps_of_parts(parts, options.parts or parts)
+    except ValueError as error:
+        parser.error(str(error))
     if options.list:
-        print("\n".join(steps))
+        print("\n".join(chosen))
         return 0
-    chosen = [] if options.steps else list(steps.items())
-    for word in options.steps:
-        named = [(name, step) for name, step in steps.items() if word in (name, name.split("/")[0])]
-        chosen += named or parser.error(f"there is no step {word}; --list names them")
     if os.geteuid() != 0:
         sys.exit("run.py: the nodes of the cluster are namespaces with networks of their own: root is needed")
     shutil.rmtree(KEPT, ignore_errors=True)
     KEPT.mkdir(parents=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    signal.signal(signal.SIGTERM, terminate)
+    stays = options.keep or options.steps
     try:
-        passed, failed = walk(chosen)
-        if failed:
-            testbed.keep_logs()
+        with testbed.servers, OperatorLog(testbed.directory, KEPT / "operator.log") as log:
+            walk = Walk(parts, KEPT, testbed.keep_logs, log.warnings_after)
+            walk.run(chosen, goes_on=not stays)
+    except Terminated:
+        return 128 + signal.SIGTERM
     finally:
-        if options.keep or options.steps:
+        if stays:
             print(f"The cluster stays up: export KUBECONFIG={testbed.directory}/kubeconfig; {CLUSTER}/down.sh --wipe ends it")
         else:
             testbed.take_down()
     print_figures(testbed.figures)
-    print(f"{passed} passed, {failed} failed" + (f"; see {KEPT}" if failed else ""))
-    return failed
+    return walk.report()
 
 
 if __name__ == "__main__":

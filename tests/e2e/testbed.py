@@ -1,4 +1,5 @@
 """The Kubernetes of tests/e2e/cluster with our images in it, and what a run on it leaves to look at."""
+import contextlib
 import functools
 import ipaddress
 import os
@@ -40,6 +41,7 @@ class Testbed:
         self.kubectl_path = pathlib.Path(binaries) / "kubectl"
         os.environ["KUBECONFIG"] = str(self.directory / "kubeconfig")
         self.figures = []  # (what, measured, target)
+        self.servers = contextlib.ExitStack()  # what parts run on this machine; it ends with the cluster
 
     @functools.cached_property
     def api(self):
@@ -77,31 +79,38 @@ class Testbed:
         assert {f"IPv{ipaddress.ip_address(address).version}" for address in addresses} == {self.ip_family}, addresses
         return self.ip_family
 
+    def on_machine(self, machine, *words):
+        run("bash", "-c", f'. {CLUSTER}/lib.sh; in_node "$@"', "bash", machine.removeprefix("node"), *words)
+
     def switch_off(self, machine):
         run(CLUSTER / "down.sh", machine)
 
     def take_down(self):
+        self.servers.close()
+        vars(self).pop("api", None)  # The next cluster has other certificates.
         run(CLUSTER / "down.sh", "--wipe")
 
-    def keep_logs(self):
+    def keep_logs(self, folder):
         """Whatever helps to understand a failure; each part on its own, for the cluster may be in any state."""
+        for log in [*self.directory.glob("log/*.log"), *self.directory.glob("node*/log/*.log")]:
+            name = "_".join(part for part in log.relative_to(self.directory).parts if part != "log")
+            shutil.copy(log, folder / name)
+        if not (self.directory / "kubeconfig").exists():
+            return
         kinds = "pods,services,configmaps,pvc,pdb,deployments,leases,events,cens,kcl,bpl,cnode,ktp,rbl"
         for name, words in (("objects.yaml", ("get", kinds, "-A", "-o", "yaml")), ("pods.txt", ("describe", "pods", "-A")),
                             ("nodes.txt", ("describe", "nodes")), ("events.txt", ("get", "events", "-A"))):
-            self.save(name, *words)
+            self.save(folder / name, *words)
         found = self.kubectl("get", "pods", "-A", "--no-headers", check=False).stdout.splitlines()
         for space, pod, _, _, restarts in (line.split()[:5] for line in found):
-            self.save(f"{space}_{pod}.log", "--namespace", space, "logs", pod)
+            self.save(folder / f"{space}_{pod}.log", "--namespace", space, "logs", pod)
             if restarts != "0":
-                self.save(f"{space}_{pod}.previous.log", "--namespace", space, "logs", pod, "--previous")
-        for log in [*self.directory.glob("log/*.log"), *self.directory.glob("node*/log/*.log")]:
-            name = "_".join(part for part in log.relative_to(self.directory).parts if part != "log")
-            shutil.copy(log, KEPT / name)
+                self.save(folder / f"{space}_{pod}.previous.log", "--namespace", space, "logs", pod, "--previous")
 
-    def save(self, name, *words):
+    def save(self, path, *words):
         try:
             done = self.kubectl(*words, check=False, seconds=30)
         except subprocess.TimeoutExpired:
             return
         if done.stdout:
-            (KEPT / name).write_text(done.stdout, encoding="utf-8")
+            path.write_text(done.stdout, encoding="utf-8")

@@ -1,5 +1,4 @@
 """A cluster with a bucket in MinIO: a broker gets a new disk, and the keys give way to a web identity. Clients run all the while."""
-import atexit
 import base64
 import contextlib
 import http.server
@@ -93,7 +92,7 @@ class Tiered:
         return sum(log.stat().st_size for log in (self.testbed.directory / "volumes" / self.volume()).glob(f"kafka/{ARCHIVE}-*/*.log"))
 
     def apply(self):
-        atexit.register(self.servers.close)
+        self.testbed.servers.callback(self.servers.close)
         folder = pathlib.Path(self.servers.enter_context(tempfile.TemporaryDirectory(prefix="e2e-tiered-")))
         store = self.store = self.servers.enter_context(HostMinio(folder / "minio", self.testbed.host_ip))
         self.space.create()

@@ -1,0 +1,60 @@
+"""The warnings and errors of every operator of a run, and the steps that explain them."""
+import contextlib
+import re
+import threading
+
+# What a step makes the operator warn of. A pattern holds from its step on, because a warning may come after the step has ended. So it
+# has to name the step's namespace or object.
+EXPLAINED = {
+}
+WARNING = re.compile(r'\{"time":"[^"]*","level":"(warning|error)".*')
+
+
+class OperatorLog:
+    """For a with statement. The kubelet deletes the log of a pod with the pod, so each file is opened as soon as it appears."""
+
+    def __init__(self, cluster_directory, copy, explained=EXPLAINED):
+        self.directory, self.copy, self.explained = cluster_directory, copy, explained
+        self.files, self.patterns = {}, []
+        self.lock, self.ended = threading.Lock(), threading.Event()
+        self.thread = threading.Thread(target=self.watch, daemon=True)
+
+    def __enter__(self):
+        self.new_lines()  # These belong to an earlier run on the same cluster.
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.ended.set()
+        self.thread.join()
+        for file in self.files.values():
+            file.close()
+
+    def watch(self):
+        while not self.ended.wait(0.5):
+            self.open_files()
+
+    def open_files(self):
+        with self.lock:
+            with contextlib.suppress(FileNotFoundError):
+                for path in self.directory.glob("node*/log/pods/*/operator/*.log"):
+                    if path not in self.files:
+                        self.files[path] = path.open("rb")
+            return list(self.files.values())
+
+    def new_lines(self):
+        lines = []
+        for file in self.open_files():
+            *whole, begun = file.read().split(b"\n")
+            file.seek(-len(begun), 1)
+            lines += [line.decode(errors="replace") for line in whole]
+        return lines
+
+    def warnings_after(self, step):
+        """Returns those since the last call that no step so far explains."""
+        self.patterns += self.explained.get(step, [])
+        lines = self.new_lines()
+        with self.copy.open("a", encoding="utf-8") as copy:
+            copy.writelines(f"{step} {line}\n" for line in lines)
+        warnings = [found.group() for found in map(WARNING.search, lines) if found]
+        return [line for line in warnings if not any(re.search(pattern, line) for pattern in self.patterns)]
