@@ -115,6 +115,8 @@ class Tree:
         for rule, pattern, allowed, instead in BANNED:
             if pattern.search(line) and not path.startswith(allowed):
                 self.fault(path, number, rule, instead)
+        if path.startswith("tests/unit/") and re.search(r"\bCHECK\(", line):
+            self.fault(path, number, "assertion", "use REQUIRE: CHECK is the product's macro, which aborts all tests and prints no values")
         if suffix == ".h" and HEAVY_HEADERS.search(line) and not path.startswith(("tests/", "cmake/precompiled")):
             self.fault(path, number, "heavy header", "include it in the .cc only")
         include = re.match(r'#include "([a-z_]+(?:/[a-z_0-9]+)*)/[a-z_0-9]+\.h"', line)

@@ -29,6 +29,10 @@ class TidyTest(unittest.TestCase):
     def test_a_clean_module_has_no_faults(self):
         self.assertEqual(faults_of(module("lib/base", {"a.h": "#pragma once\nint f();\n"})), [])
 
+    def test_unit_tests_do_not_use_the_assertion_of_the_product(self):
+        self.assertEqual(faults_of({"tests/unit/a.h": "#pragma once\nCHECK(a);\nREQUIRE(a);\n"}), ["assertion"])
+        self.assertEqual(faults_of(module("lib/base", {"a.cc": "CHECK(a);\n"})), [])
+
     def test_an_edge_upwards_is_a_fault(self):
         upwards = module("lib/base", {"a.cc": '#include "lib/wire/reader.h"\n'})
         downwards = module("lib/wire", {"a.cc": '#include "lib/base/check.h"\n'}, "lib_base")

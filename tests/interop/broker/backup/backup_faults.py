@@ -230,13 +230,17 @@ def crashes(rig):
     site.kill()
     target, backups = restore_target(rig, store, 3, ["zookeeper.session.timeout.ms=2000"])
     restore_id, states, seen = backups.run("restore")["restore_id"], ["checking", "copying", "opening", *SERVING], []
+    whole, copied = sum(file.stat().st_size for file in site.folder.glob(f"*/data/{bulk}/*.log")), []
     for at in range(3):
         if at == 1:
             eventually(lambda: any(file.stat().st_size for file in target.folder.glob(f"*/data/{bulk}/*.log")), PATIENCE_SECONDS, 0.002,
                        what="the copy begins", ignore=FileNotFoundError)
         seen.append(backups.await_restore(restore_id, *states[at:])["state"])
         target.kill()
+        copied.append(sum(file.stat().st_size for file in target.folder.glob(f"*/data/{bulk}/*.log")))
         target.start()
+    rig.checks.check("a kill has interrupted the copying",
+                     any(state == "copying" and 0 < size < whole for state, size in zip(seen, copied, strict=True)), (seen, copied, whole))
     backups.await_service(restore_id)
     wait(target.is_in_sync, "all replicas are in sync")
     site.ledger.abort_open()

@@ -15,6 +15,7 @@ from harness.link_sites import EARLIEST
 from harness.object_stores import Minio
 from harness.tiered_site import (EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, Directory, local_segments,
                                  remote_segments, run_parts, wait)
+from harness.waiting import holds_within
 
 CORRUPT_MESSAGE, STORAGE_ERROR = 2, 56
 IN_FIRST_BATCH = 200  # a position within the records
@@ -110,6 +111,19 @@ def slow_failures(rig):
     rig.passed("the log names the cause while the pass goes on")
 
 
+def read_with_kcat(site, topic, count):
+    """Gives kcat three more seconds after `count` records. Returns the offsets that it has read, and whether it has reached the end."""
+    output = site.folder / f"{topic}.offsets"
+    command = ["kcat", "-b", site.addresses, "-C", "-t", topic, "-e", "-q", "-u", "-f", "%o\\n"]
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as kcat:
+        try:
+            wait(lambda: kcat.poll() is not None or output.read_text().count("\n") >= count, f"kcat reads {count} records")
+            holds_within(lambda: kcat.poll() is not None, 3)
+        finally:
+            kcat.kill()
+    return [int(word) for word in output.read_text().split()], kcat.returncode == 0
+
+
 def bad_objects(rig):
     store = start_minio(rig)
     site = rig.new_site(store.properties()).start()
@@ -128,10 +142,8 @@ def bad_objects(rig):
         rig.checks.equal(f"{name}: a reader gets an error at the object", first_error(site, place), (first, error))
         line = site.await_log(f"{place}: cannot read the remote part")
         rig.checks.check("the log names the object and the cause", key in line and message in line, line)
-        read = subprocess.run(["timeout", "3", "kcat", "-b", site.addresses, "-C", "-t", name, "-e", "-q", "-u", "-f", "%o\\n"],
-                              capture_output=True, text=True, check=False)
-        offsets = [int(word) for word in read.stdout.split()]
-        rig.checks.check("librdkafka does not pass it", read.returncode != 0 and offsets == list(range(first))[:len(offsets)], read)
+        rig.checks.equal("librdkafka reads up to it, and does not reach the end", read_with_kcat(site, name, first),
+                         (list(range(first)), False))
         if name == "missing":
             site.trim(place, following)
             site.ledger.starts[place] = following

@@ -132,7 +132,7 @@ TEST_CASE("A whole image has the values of its instant, whenever the log is comp
             }
         }
     }
-    CHECK(whole_cuts > 15'000);
+    REQUIRE(whole_cuts > 15'000);
 }
 
 TEST_CASE("The pieces of a slow partition stay few, and its records are not uploaded too often") {
@@ -145,13 +145,13 @@ TEST_CASE("The pieces of a slow partition stay few, and its records are not uplo
         model.rewrite_once(image, 1000);
         most = std::max(most, image.pieces.size());
     }
-    CHECK(most < 45);
-    CHECK(model.restore(image).size() == 3000);
+    REQUIRE(most < 45);
+    REQUIRE(model.restore(image).size() == 3000);
     std::size_t uploaded = 0;
     for (const Entries& object : model.objects) {
         uploaded += object.size();
     }
-    CHECK(uploaded < std::size_t{8} * 3000);
+    REQUIRE(uploaded < std::size_t{8} * 3000);
 }
 
 Image image_of_epochs(Model& model, int count) {
@@ -169,11 +169,11 @@ TEST_CASE("After an unclean election the upload goes on from where the logs part
     Image image = image_of_epochs(model, 4);
     move_to(image, model.position());
     const UploadOrder order = next_upload(image, model.position());
-    CHECK((order.has_last_epoch && order.has_last_crc && order.last_epoch == 3));
-    CHECK(take_upload(image, model.position(),
-                      {.is_diverged = true, .common_epoch = 1, .common_end = 7}));
-    CHECK(image.uploaded_end == 4);
-    CHECK(image.is_missed);
+    REQUIRE((order.has_last_epoch && order.has_last_crc && order.last_epoch == 3));
+    REQUIRE(take_upload(image, model.position(),
+                        {.is_diverged = true, .common_epoch = 1, .common_end = 7}));
+    REQUIRE(image.uploaded_end == 4);
+    REQUIRE(image.is_missed);
 }
 
 TEST_CASE("A log that has become shorter loses its last pieces") {
@@ -181,7 +181,7 @@ TEST_CASE("A log that has become shorter loses its last pieces") {
     Image image = image_of_epochs(model, 4);
     model.end = 5;
     move_to(image, model.position());
-    CHECK(image.uploaded_end == 4);
+    REQUIRE(image.uploaded_end == 4);
 }
 
 TEST_CASE("Deleted records leave the image, and do not come back with a new leader") {
@@ -189,11 +189,11 @@ TEST_CASE("Deleted records leave the image, and do not come back with a new lead
     Image image = image_of_epochs(model, 4);
     model.start = 5;
     model.cut(image);
-    CHECK(image.pieces.front().base_offset == 4);
+    REQUIRE(image.pieces.front().base_offset == 4);
     model.start = 0;
     ++model.epoch;
     model.cut(image);
-    CHECK(image.start_offset == 5);
+    REQUIRE(image.start_offset == 5);
 }
 
 TEST_CASE("Tiered segments replace pieces, and the log replaces them when tiering is off") {
@@ -204,23 +204,23 @@ TEST_CASE("Tiered segments replace pieces, and the log replaces them when tierin
     move_to(image, position);
     (void)take_upload(image, position,
                       {.has_tier = true, .tier = {3, 1, 0, true, 5, 2}, .reached = 8});
-    CHECK(image.pieces.size() == 2);
-    CHECK(!due_rewrite(image, position, {0, 1000}));
+    REQUIRE(image.pieces.size() == 2);
+    REQUIRE(!due_rewrite(image, position, {0, 1000}));
     model.rewrite_once(image, 3);
-    CHECK(image.tier.end_offset == 5);
+    REQUIRE(image.tier.end_offset == 5);
     model.rewrite_once(image, 5);
-    CHECK(image.tier.end_offset == 0);
-    CHECK(model.restore(image).size() == 8);
+    REQUIRE(image.tier.end_offset == 0);
+    REQUIRE(model.restore(image).size() == 8);
 }
 
 TEST_CASE("The records of a lost object are uploaded again") {
     Model model;
     Image image = image_of_epochs(model, 4);
     forget_objects(image, {object_of(image.pieces[1])});
-    CHECK(!is_current(image, model.position()));
+    REQUIRE(!is_current(image, model.position()));
     model.cut(image);
-    CHECK(image.pieces.size() == 2);
-    CHECK(model.restore(image).size() == 8);
+    REQUIRE(image.pieces.size() == 2);
+    REQUIRE(model.restore(image).size() == 8);
 }
 
 TEST_CASE("A rewrite stops the cleaner only once it has begun") {
@@ -229,9 +229,9 @@ TEST_CASE("A rewrite stops the cleaner only once it has begun") {
     model.compact();
     image.rewrite = due_rewrite(image, model.position(), {0, 1000}).value();
     REQUIRE(image.rewrite.is_whole_log);
-    CHECK(!next_upload(image, model.position()).stops_cleaner);
+    REQUIRE(!next_upload(image, model.position()).stops_cleaner);
     model.rewrite_once(image, 3);
-    CHECK(next_upload(image, model.position()).stops_cleaner);
+    REQUIRE(next_upload(image, model.position()).stops_cleaner);
 }
 
 constexpr kafka::Uuid kTopic{{std::byte{1}}};
@@ -246,23 +246,23 @@ Reports::mapped_type claim(std::int32_t epoch, std::int64_t end) {
 
 TEST_CASE("The leader with the highest epoch counts") {
     const CutDraft draft = draft_of({{1, claim(4, 10)}, {2, claim(5, 12)}}, 4);
-    CHECK(draft.misses().count == 0);
+    REQUIRE(draft.misses().count == 0);
     REQUIRE(draft.busy_brokers() == std::vector{2});
-    CHECK(draft.orders_for(2, 10).at(0).to == 12);
+    REQUIRE(draft.orders_for(2, 10).at(0).to == 12);
 }
 
 TEST_CASE("A cut names the partitions that it has missed") {
     const auto cause = [](CutDraft draft) {
-        CHECK(!draft.cut().topics.at(kTopic)->is_complete());
+        REQUIRE(!draft.cut().topics.at(kTopic)->is_complete());
         return draft.misses().causes.at(0);
     };
-    CHECK(cause(draft_of({{1, claim(4, 10)}, {2, fail(Errc::timed_out, "late")}}, 5)) ==
-          "t-0: broker 2: late");
-    CHECK(cause(draft_of({{2, claim(5, -1)}}, 5)).contains("has not committed all records"));
-    CHECK(cause(draft_of({}, 5)) == "t-0: it has no leader");
+    REQUIRE(cause(draft_of({{1, claim(4, 10)}, {2, fail(Errc::timed_out, "late")}}, 5)) ==
+            "t-0: broker 2: late");
+    REQUIRE(cause(draft_of({{2, claim(5, -1)}}, 5)).contains("has not committed all records"));
+    REQUIRE(cause(draft_of({}, 5)) == "t-0: it has no leader");
     CutDraft dropped = draft_of({{2, claim(5, 10)}}, 5);
     dropped.drop(2, "the store is down");
-    CHECK(cause(dropped) == "t-0: the store is down");
+    REQUIRE(cause(dropped) == "t-0: the store is down");
 }
 
 TEST_CASE("A topic that is gone is remembered with its last cut") {
@@ -270,8 +270,8 @@ TEST_CASE("A topic that is gone is remembered with its last cut") {
     Cut cut = first.cut();
     cut.name.number = 7;
     CutDraft second(cut, {}, {});
-    CHECK(second.cut().topics.empty());
-    CHECK(second.cut().departures.at(0).last_number == 7);
+    REQUIRE(second.cut().topics.empty());
+    REQUIRE(second.cut().departures.at(0).last_number == 7);
 }
 
 }  // namespace image_rules_test

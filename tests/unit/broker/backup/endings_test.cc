@@ -42,11 +42,11 @@ TEST_CASE(
     const RestoredTopics topics{
         {{}, std::make_shared<const archive::Topic>(archive::Topic{"t", 1, {}, {image, image}})}};
     const kafka::RestoreOrder order{.brokers = {0}};
-    CHECK(copy_orders(order, topics, open).restores.at(0).topics.at(0).commits ==
-          std::vector(1, kafka::PreparedCommit(1, 4)));
+    REQUIRE(copy_orders(order, topics, open).restores.at(0).topics.at(0).commits ==
+            std::vector(1, kafka::PreparedCommit(1, 4)));
     const auto report = restore_report(order, {1, 0}, topics, open, {});
-    CHECK(report.at(1) == R"(Transactions that were open and are aborted: "half\n"; "undone".)");
-    CHECK(report.at(2).contains("whole"));
+    REQUIRE(report.at(1) == R"(Transactions that were open and are aborted: "half\n"; "undone".)");
+    REQUIRE(report.at(2).contains("whole"));
 }
 
 TEST_CASE("Open transactions get their markers once") {
@@ -66,10 +66,10 @@ TEST_CASE("Open transactions get their markers once") {
     }
     const auto markers = ending_markers(producers, 3, {2}, 0);
     REQUIRE(markers.size() == 2);
-    CHECK(apply(markers[0], 3).value().aborted);
-    CHECK(!apply(markers[1], 4).value().aborted);
-    CHECK(producers.find(1)->epoch == 4);
-    CHECK(ending_markers(producers, 3, {2}, 0).empty());
+    REQUIRE(apply(markers[0], 3).value().aborted);
+    REQUIRE(!apply(markers[1], 4).value().aborted);
+    REQUIRE(producers.find(1)->epoch == 4);
+    REQUIRE(ending_markers(producers, 3, {2}, 0).empty());
 }
 
 TEST_CASE("One append spans no more offsets than a segment can") {
@@ -79,18 +79,18 @@ TEST_CASE("One append spans no more offsets than a segment can") {
         const Bytes next = batch_of({}, std::nullopt, {.base_offset = kafka::Offset(offset)});
         batches.insert(batches.end(), next.begin(), next.end());
     }
-    CHECK(first_append(batches, 1 << 20).size == 2 * size);
-    CHECK(first_append(batches, 1).end_offset == 1);
+    REQUIRE(first_append(batches, 1 << 20).size == 2 * size);
+    REQUIRE(first_append(batches, 1).end_offset == 1);
 }
 
 TEST_CASE("A topic under a new name has producer ids that no cluster gives out") {
     const Bytes plain = batch_of({}, std::nullopt);
-    CHECK(retire_producers(plain) == plain);
+    REQUIRE(retire_producers(plain) == plain);
     const Bytes retired =
         retire_producers(batch_of({}, std::nullopt, {.producer_id = kafka::ProducerId(0)}));
-    CHECK(log::parse_batch_header(retired).value().producer_id >
-          controller::kPlausibleProducerIdMax);
-    CHECK(log::batch_checksum_ok(retired));
+    REQUIRE(log::parse_batch_header(retired).value().producer_id >
+            controller::kPlausibleProducerIdMax);
+    REQUIRE(log::batch_checksum_ok(retired));
 }
 
 TEST_CASE("The transactions of a promoted mirror are the cluster's own") {
@@ -98,8 +98,8 @@ TEST_CASE("The transactions of a promoted mirror are the cluster's own") {
         const mirror::MirrorRecord record{.link = "l", .phase = phase};
         return archive::Topic{"t", 1, {{to_bytes("millrace.mirror"), to_bytes(encode(record))}}};
     };
-    CHECK(is_mirror(topic_in(mirror::Phase::mirroring)));
-    CHECK(!is_mirror(topic_in(mirror::Phase::promoted)));
+    REQUIRE(is_mirror(topic_in(mirror::Phase::mirroring)));
+    REQUIRE(!is_mirror(topic_in(mirror::Phase::promoted)));
 }
 
 TEST_CASE("Groups lose their members and nothing else") {
@@ -118,18 +118,18 @@ TEST_CASE("Groups lose their members and nothing else") {
     auto reader = kafka::RecordReader::open(kafka::BatchView::parse(batches[0]).value(), 0).value();
     REQUIRE(reader.next());
     const auto emptied = group::decode_group_value(reader.record().value.value()).value();
-    CHECK((emptied.members.empty() && emptied.generation == 8 &&
-           emptied.protocol_type == "consumer"));
+    REQUIRE((emptied.members.empty() && emptied.generation == 8 &&
+             emptied.protocol_type == "consumer"));
     std::vector<int> removed;
     while (reader.next()) {
-        CHECK(!reader.record().value);
+        REQUIRE(!reader.record().value);
         removed.push_back(
             std::get<group::ModernGroupKey>(group::decode_key(*reader.record().key).value())
                 .key.type);
     }
-    CHECK(removed == std::vector({8, 5, 16}));
+    REQUIRE(removed == std::vector({8, 5, 16}));
     REQUIRE(members.replay(batches[0]));
-    CHECK(members.dismissals(9).empty());
+    REQUIRE(members.dismissals(9).empty());
 }
 
 TEST_CASE("Restored topics are closed, and spread over the brokers that there are") {
@@ -143,12 +143,12 @@ TEST_CASE("Restored topics are closed, and spread over the brokers that there ar
                            {nullptr}});
     }
     const auto plans = plan_topics({.epoch_floor = 10'000}, topics, {{7, ""}, {8, ""}});
-    CHECK(plans.at(0).record.partitions.at(0).replicas == std::vector({7, 8}));
-    CHECK(plans.at(1).record.partitions.at(0).replicas == std::vector({8, 7}));
-    CHECK(plans[0].configs ==
-          controller::ConfigMap({{"millrace.restore", "10000"}, {"retention.ms", "5"}}));
+    REQUIRE(plans.at(0).record.partitions.at(0).replicas == std::vector({7, 8}));
+    REQUIRE(plans.at(1).record.partitions.at(0).replicas == std::vector({8, 7}));
+    REQUIRE(plans[0].configs ==
+            controller::ConfigMap({{"millrace.restore", "10000"}, {"retention.ms", "5"}}));
     const kafka::RestoreOrder one{.source_topic_id = topics.begin()->first, .new_name = "again"};
-    CHECK(plan_topics(one, topics, {{7, ""}}).at(0).configs.at("retention.ms") == "-1");
+    REQUIRE(plan_topics(one, topics, {{7, ""}}).at(0).configs.at("retention.ms") == "-1");
 }
 
 }  // namespace endings_test

@@ -50,8 +50,9 @@ struct Tiered : World {
     }
     // The disk fails for good after so many more operations.
     void fail_after(int operations) {
-        files.set_fault([left = operations](std::string_view, const std::string&) mutable {
-            return left-- > 0 ? std::nullopt : std::optional(Error{Errc::io_error, "no power"});
+        files.set_fault([this, left = operations](std::string_view, const std::string&) mutable {
+            has_failed = left-- <= 0;
+            return has_failed ? std::optional(Error{Errc::io_error, "no power"}) : std::nullopt;
         });
     }
     BytesView records(std::size_t first, std::size_t end) const {
@@ -76,6 +77,7 @@ struct Tiered : World {
     LogConfig config;
     std::unique_ptr<PartitionLog> log;
     Bytes whole;
+    bool has_failed = false;
 };
 
 RemoteBase base_at_hundred() {
@@ -124,12 +126,19 @@ TEST_CASE("Nothing is uploaded or dropped behind an open transaction, or during 
 }
 
 TEST_CASE("A crash at any step of a local deletion leaves no gap and keeps the start") {
-    for (int step = 0; step < 24; ++step) {
+    bool has_completed = false;
+    for (int step = 0; !has_completed; ++step) {
+        CAPTURE(step);
         Tiered t;
         t.fail_after(step);
         t.drop(15);
         (void)t.files.sync_directory("/logs/t-0");
+        has_completed = !t.has_failed;
         t.restart();
+        if (has_completed) {
+            REQUIRE(step > 0);
+            REQUIRE(t.log->local_start_offset() == 15);
+        }
         REQUIRE(t.log->log_start_offset() == 0);
         REQUIRE(t.log->log_end_offset() == 22);
         REQUIRE(t.has_no_gap());

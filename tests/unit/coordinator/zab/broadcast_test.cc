@@ -119,9 +119,10 @@ class Ensemble {
         const std::size_t before = x_history.size();
         write(*leader);
         settle();
-        CHECK(x_history.size() == before + 1, "an ensemble without faults writes nothing");
+        INFO("an ensemble without faults writes nothing");
+        REQUIRE(x_history.size() == before + 1);
         for (const Server& server : x_servers) {
-            CHECK(server.applied == x_history.size());
+            REQUIRE(server.applied == x_history.size());
         }
     }
 
@@ -248,14 +249,15 @@ class Ensemble {
             if (server.applied == x_history.size()) {
                 x_history.push_back(write);
             }
-            CHECK(x_history[server.applied] == write, "a committed write is lost, or out of order");
+            INFO("a committed write is lost, or out of order");
+            REQUIRE(x_history[server.applied] == write);
             ++server.applied;
             if (server.leader) {
                 server.leader->applied(*txn);
             }
             server.history.commit_next();
         }
-        CHECK(server.history.last_committed() == zxid);
+        REQUIRE(server.history.last_committed() == zxid);
     }
 
     void take_snapshot(Server& server) {
@@ -316,14 +318,15 @@ class Ensemble {
         if (step.truncate) {
             server.history.truncate(*step.truncate);
             while (server.last_logged() > *step.truncate) {
-                CHECK(!server.log.empty());
+                REQUIRE(!server.log.empty());
                 server.log.pop_back();
             }
             server.durable = server.log.size();
             return perform(server, server.learner->resynced(server.last_logged()), {});
         }
         if (step.snapshot) {
-            CHECK(snapshot && snapshot->zxid == *step.snapshot);
+            REQUIRE(snapshot);
+            REQUIRE(snapshot->zxid == *step.snapshot);
             server.log.clear();
             server.durable = 0;
             server.snapshot = *snapshot;
@@ -339,7 +342,8 @@ class Ensemble {
             commit(server, *step.commit);
         }
         if (step.over) {
-            CHECK(step.over->contains("is older than"), "one side breaks the protocol");
+            INFO("one side breaks the protocol");
+            REQUIRE(step.over->contains("is older than"));
             end_role(server);
         }
     }

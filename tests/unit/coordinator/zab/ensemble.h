@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <catch2/catch.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,7 +35,7 @@ class Ensemble {
     bool is_up(ServerId id) const { return x_servers.at(id).election != nullptr; }
 
     void start(ServerId id) {
-        CHECK(!is_up(id));
+        REQUIRE(!is_up(id));
         x_servers.at(id).election =
             std::make_unique<Election>(ElectionOptions{.me = id}, QuorumViews{x_view, nullptr});
         look(id);
@@ -131,9 +132,9 @@ class Ensemble {
         if (step.over) {
             x_servers.at(me).settled_at = now();
             const Vote& won = election(me).vote();
-            CHECK(election(me).state() != ServerState::leading ||
-                      x_view->is_quorum(x_cast[{won.election_epoch, me}]),
-                  "a server leads for which no quorum has voted in this round");
+            INFO("a server leads for which no quorum has voted in this round");
+            REQUIRE((election(me).state() != ServerState::leading ||
+                     x_view->is_quorum(x_cast[{won.election_epoch, me}])));
         }
     }
 
@@ -175,7 +176,8 @@ class Ensemble {
                 server.is_content = is_content;
             }
         }
-        CHECK(leaders <= 1, "two servers lead a quorum");
+        INFO("two servers lead a quorum");
+        REQUIRE(leaders <= 1);
     }
 
     bool follows(ServerId id, ServerId leader) {

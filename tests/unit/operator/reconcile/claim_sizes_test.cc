@@ -7,7 +7,7 @@ namespace millrace::kube_operator::reconcile::claim_sizes_test {
 namespace {
 
 using namespace cluster_fixture;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 std::string applied_objects(const ClusterInput& input) {
     std::string objects;

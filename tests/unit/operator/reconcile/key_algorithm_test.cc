@@ -4,7 +4,7 @@
 namespace millrace::kube_operator::reconcile::key_algorithm_test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using enum api::KeyAlgorithm;
 
 constexpr const char* kForRsa = "ssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384\n";

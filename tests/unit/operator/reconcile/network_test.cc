@@ -9,7 +9,7 @@ namespace millrace::kube_operator::reconcile::network_test {
 namespace {
 
 using namespace cluster_fixture;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using Texts = std::vector<std::string>;
 
 template <class Plan>

@@ -53,7 +53,7 @@ TEST_CASE("Protobuf text and its descriptor have one canonical text") {
           optional string a = 1 [(confluent.field_meta).tags = "PII", json_name = "a",
             (confluent.field_meta).doc = 'é', debug_redact = true]; }
         message A {})");
-    CHECK(schema->canonical() == R"(syntax = "proto3";
+    REQUIRE(schema->canonical() == R"(syntax = "proto3";
 package shop;
 
 import "confluent/meta.proto";
@@ -68,13 +68,13 @@ message Z {
 message A {
 }
 )");
-    CHECK(parsed(serialized_protobuf(*schema).value())->canonical() == schema->canonical());
+    REQUIRE(parsed(serialized_protobuf(*schema).value())->canonical() == schema->canonical());
 }
 
 TEST_CASE("Normalizing Protobuf sorts fields, and keeps the indexes of messages and the default") {
     const auto schema = parsed(R"(message M { map<int32, bool> b = 2; message In {}
         map<int32, bool> a = 1; enum E { C = 3; B = 2; A = 1; } })");
-    CHECK(schema->normalized() == R"(syntax = "proto2";
+    REQUIRE(schema->normalized() == R"(syntax = "proto2";
 
 message M {
   map<int32, bool> a = 1;
@@ -111,7 +111,7 @@ TEST_CASE("A faulty Protobuf schema is refused with the place and the reason") {
 }
 
 TEST_CASE("The nesting of Protobuf text is limited before it is parsed") {
-    CHECK(parsed(repeat("message M {", 31) + repeat("}", 31) + "//" + repeat("{", 100)));
+    REQUIRE(parsed(repeat("message M {", 31) + repeat("}", 31) + "//" + repeat("{", 100)));
     CHECK_THAT(refusal(repeat("message M {", 1000)), Contains("deeper than 64"));
     CHECK_THAT(refusal("option (a) = {" + repeat("a <", 1000)), Contains("deeper than 64"));
     CHECK_THAT(refusal(repeat("message M { >", 1000)), Contains("deeper than 64"));
@@ -145,10 +145,10 @@ TEST_CASE("Protobuf fields are compared by number") {
         {half, oneof, "FIELD_MOVED_TO_EXISTING_ONEOF"}};
     for (const auto& [before, after, wanted] : changes) {
         INFO(before << " becomes " << after);
-        CHECK(rules(before, after) == wanted);
+        REQUIRE(rules(before, after) == wanted);
     }
-    CHECK(parsed("package a;")->check_reads(*parsed("package b;"), {})->at(0).rule ==
-          "PACKAGE_CHANGED");
+    REQUIRE(parsed("package a;")->check_reads(*parsed("package b;"), {})->at(0).rule ==
+            "PACKAGE_CHANGED");
 }
 
 TEST_CASE("A change in an imported Protobuf message is found, and names its field") {
@@ -158,16 +158,16 @@ TEST_CASE("A change in an imported Protobuf message is found, and names its fiel
     };
     const auto found = with("string")->check_reads(*with("double"), {});
     REQUIRE(found->size() == 1);
-    CHECK(found->front().to_string() ==
-          "P.price: field 2 is double in the writer's schema and string in the reader's "
-          "(FIELD_SCALAR_KIND_CHANGED)");
+    REQUIRE(found->front().to_string() ==
+            "P.price: field 2 is double in the writer's schema and string in the reader's "
+            "(FIELD_SCALAR_KIND_CHANGED)");
 }
 
 TEST_CASE("Confluent's options need no import, as in the schemas of Kafka Connect") {
     const std::string body = R"(message Value { int32 age = 1 [(confluent.field_meta) = {
         params: [{ key: "connect.type", value: "int16" }] }]; })";
     const std::string complete = kProto3 + "import \"confluent/meta.proto\";" + body;
-    CHECK(parsed(kProto3 + body)->canonical() == parsed(complete)->canonical());
+    REQUIRE(parsed(kProto3 + body)->canonical() == parsed(complete)->canonical());
     CHECK_THAT(refusal(kProto3 + "option (confluent.other) = 1;"), Contains("(confluent.other)"));
 }
 
@@ -183,22 +183,22 @@ TEST_CASE("A Protobuf file that only has a public import is compared by that imp
     const std::string wrapper = "import public \"a.proto\";";
     const auto before = parsed(wrapper, {{"a.proto", "message A { optional int32 a = 1; }"}});
     const auto after = parsed(wrapper, {{"a.proto", "message A { optional string a = 1; }"}});
-    CHECK(before->check_reads(*before, {}).value().empty());
+    REQUIRE(before->check_reads(*before, {}).value().empty());
     const auto found = after->check_reads(*before, {}).value();
     REQUIRE(found.size() == 1);
-    CHECK(found.front().rule == "FIELD_SCALAR_KIND_CHANGED");
+    REQUIRE(found.front().rule == "FIELD_SCALAR_KIND_CHANGED");
 }
 
 TEST_CASE("The entry of a map stays a message if it came as one and a nested message follows") {
     for (const std::string& syntax : {kProto3, std::string()}) {
         const auto text = parsed(
             syntax + "message A { map<string, A> m = 1; message B { map<bool, A> n = 1; } }");
-        CHECK(text->stored_spelling().empty());
+        REQUIRE(text->stored_spelling().empty());
         const std::string stored = parsed(*serialized_protobuf(*text))->stored_spelling();
         CHECK_THAT(stored, Contains("repeated .A.MEntry m = 1;") && Contains("map<bool, .A> n"));
-        CHECK(stored.find("message MEntry") < stored.find("message B"));
-        CHECK(parsed(stored)->stored_spelling() == stored);
-        CHECK(parsed(stored)->canonical() == text->canonical());
+        REQUIRE(stored.find("message MEntry") < stored.find("message B"));
+        REQUIRE(parsed(stored)->stored_spelling() == stored);
+        REQUIRE(parsed(stored)->canonical() == text->canonical());
     }
 }
 

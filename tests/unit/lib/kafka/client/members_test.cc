@@ -321,7 +321,7 @@ TEST_CASE("acquired offsets without a record are gaps, and others are not acknow
             }
         }
         acknowledgements.advance_to(one.end);
-        CHECK(batches_text(acknowledgements.take()) == one.batches);
+        REQUIRE(batches_text(acknowledgements.take()) == one.batches);
     }
 }
 
