@@ -1,12 +1,14 @@
 cmake_minimum_required(VERSION 3.25)
-project(millrace VERSION 0.1.0 LANGUAGES C CXX)
+include(cmake/find_clang.cmake)
+project(millrace VERSION 0.2.0 LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(toolchain)
 include(unity)
 include(modules)
 
-option(MILLRACE_TESTS "Build the tests too; they need the packages of section [test] in scripts/packages.txt" ON)
+find_package(Catch2 QUIET)
+option(MILLRACE_TESTS "Build the tests too; they need the packages of section [test] in scripts/packages.txt" ${Catch2_FOUND})
 millrace_precompiled_owner(precompiled_code cmake/precompiled.h)
 millrace_precompiled_owner(precompiled_json cmake/precompiled_json.h)
 millrace_precompiled_owner(precompiled_protocols cmake/precompiled_protocols.h AFTER lib_kafka_schemas lib_zk_schemas)

@@ -5,10 +5,12 @@ ARG BASE=debian:bookworm-slim
 # The compiler runs on the building machine, and compiles for the platform that --platform names.
 FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS build
 WORKDIR /src
-COPY scripts/packages.txt scripts/install_packages.sh scripts/
+COPY scripts/packages.txt scripts/check_system.sh scripts/install_packages.sh scripts/
 RUN scripts/install_packages.sh build run image
 COPY . .
 ARG TARGETARCH
+# The context has no .git, so pass --build-arg MILLRACE_REVISION="$(git rev-parse --short=12 HEAD)" for --version.
+ARG MILLRACE_REVISION
 RUN make build ARCH="$TARGETARCH" && scripts/image_root.sh build/*/bin /image
 # Accepted, and without effect: every image has MIT Kerberos.
 ARG KERBEROS

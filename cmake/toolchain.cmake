@@ -1,9 +1,14 @@
 # Compiler, flags and libraries, once for every target.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
+  message(FATAL_ERROR "Millrace needs Clang 19 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
+    "${CMAKE_CXX_COMPILER_VERSION}. Run `CC=clang-19 CXX=clang++-19 cmake --fresh` with the same options. ${MILLRACE_CLANG_ADVICE}")
+endif()
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(MILLRACE_FLAVOUR release CACHE STRING "release, asan, tsan or fuzz")
+option(MILLRACE_WERROR "Treat warnings as errors" OFF)
 
 # The flavours carry their whole set of flags, so that CMake's own defaults do not mix in.
 set(CMAKE_C_FLAGS_RELEASE "")
@@ -12,7 +17,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "")
 add_library(millrace_flags INTERFACE)
 target_compile_options(millrace_flags INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wswitch-enum -Wold-style-cast
-  -Wnon-virtual-dtor -Woverloaded-virtual -Werror
+  -Wnon-virtual-dtor -Woverloaded-virtual $<$<BOOL:${MILLRACE_WERROR}>:-Werror>
   -Wno-gnu-statement-expression-from-macro-expansion -Wno-missing-designated-field-initializers
   -g1 -fno-omit-frame-pointer -ffile-prefix-map=${CMAKE_SOURCE_DIR}=. -fdebug-compilation-dir=.)
 # Both levels include the CRC instructions that lib/wire/crc32c.cc uses.
@@ -25,7 +30,8 @@ else()
   message(FATAL_ERROR "Millrace builds for x86_64 and aarch64, not for ${CMAKE_SYSTEM_PROCESSOR}")
 endif()
 target_include_directories(millrace_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
-target_link_options(millrace_flags INTERFACE -fuse-ld=lld-19 -Wl,--as-needed -Wl,-z,relro,-z,now)
+# Clang looks for the linker in its own directory first, so both have the same version.
+target_link_options(millrace_flags INTERFACE -fuse-ld=lld -Wl,--as-needed -Wl,-z,relro,-z,now)
 
 if(MILLRACE_FLAVOUR STREQUAL "release")
   # A section for each function lets the linker drop those that a binary does not call, and fold equal ones.

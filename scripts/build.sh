@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Configures (when needed) and builds. Usage: scripts/build.sh PRESET JOBS TARGET…
 # The compiler cache lives in ${CCACHE_DIR:-~/.cache/ccache} and also serves other clones.
+# WERROR=1 turns warnings into errors, and the build directory keeps that choice until WERROR=0.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 preset=$1 jobs=$2
@@ -9,11 +10,21 @@ shift 2
 started=$SECONDS
 log=build/$preset/build.log
 mkdir -p "build/$preset"
+changes=()
+want() { [ -f "build/$preset/build.ninja" ] && grep -qx "$1:BOOL=$2" "build/$preset/CMakeCache.txt" || changes+=("-D$1=$2"); }
 # The binaries alone need none of the packages that tests need.
-tests=ON
-[ "$*" != binaries ] || tests=OFF
-if [ ! -f "build/$preset/build.ninja" ] || { [ "$tests" = ON ] && grep -q '^MILLRACE_TESTS:BOOL=OFF' "build/$preset/CMakeCache.txt"; }; then
-  cmake --preset "$preset" "-DMILLRACE_TESTS=$tests" >"$log" 2>&1 || { tail -n 30 "$log" >&2; exit 1; }
+if [ "$*" != binaries ]; then
+  want MILLRACE_TESTS ON
+elif [ ! -f "build/$preset/build.ninja" ]; then
+  want MILLRACE_TESTS OFF
+fi
+case ${WERROR:-} in
+  1) want MILLRACE_WERROR ON ;;
+  0) want MILLRACE_WERROR OFF ;;
+  ?*) echo "build.sh: WERROR is '$WERROR'; it must be 0 or 1" >&2; exit 2 ;;
+esac
+if [ "${#changes[@]}" -gt 0 ]; then
+  cmake --preset "$preset" "${changes[@]}" >"$log" 2>&1 || { tail -n 30 "$log" >&2; exit 1; }
 fi
 # Precompiled headers are of no use once a package has replaced a header in them. Packages keep the times of their files, so neither
 # ninja nor the checksum for the compiler cache would notice; the inode's time tells.

@@ -26,7 +26,7 @@ END
   local apt_get=(apt-get --config-file "$work/apt.conf")
   { "${apt_get[@]}" update && "${apt_get[@]}" install --yes --download-only --no-install-recommends "${packages[@]}"; } >"$work/log" 2>&1 || {
     tail -n 20 "$work/log" >&2
-    echo "sysroot.sh: apt-get failed. Check that the network is up, and that this machine's sources offer Debian 12 for $arch." >&2
+    echo "sysroot.sh: apt-get failed. Check that the network is up, and that this machine's sources offer packages for $arch." >&2
     exit 1
   }
 }

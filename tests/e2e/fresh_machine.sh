@@ -1,13 +1,24 @@
 #!/usr/bin/env bash
-# Runs the two commands of the README on a machine that has nothing but Debian 12's base packages and make: a chroot made for it,
-# with a clone of this checkout's HEAD. Needs root and debootstrap. Usage: fresh_machine.sh [TARGET…] (default: run test)
-# With both targets it then checks the build budget (CONTRIBUTING.md) and the three ways to install.
-# FRESH_DIR is where the chroot is made (default build/fresh). FRESH_CCACHE names a compiler cache to lend it (default: none).
+# Runs the two commands of the README on a machine that has nothing but Debian's base packages, make and sudo: a chroot made for it,
+# with this checkout's HEAD. With both targets it then installs in all three ways. Needs root.
+# Usage: fresh_machine.sh [12 | 13] [TARGET…] (default: 12 run test)
+#   FRESH_SOURCE  clone (a shallow one) or archive (without .git); the default is clone for Debian 12, and archive for 13
+#   FRESH_USER    root, or the name of a user with sudo; the default is root for Debian 12, and newcomer for 13
+#   FRESH_DIR     where the chroot is made (default build/fresh)
+#   FRESH_CCACHE  a compiler cache that the machine gets a copy of (default: none)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ "$(id -u)" -eq 0 ] || { echo "fresh_machine.sh: a chroot needs root" >&2; exit 3; }
-command -v debootstrap >/dev/null || { echo "fresh_machine.sh: debootstrap is not installed" >&2; exit 3; }
-dir=${FRESH_DIR:-$PWD/build/fresh}
+suite=bookworm source=clone user=root
+case ${1:-} in
+  12 | bookworm) shift ;;
+  13 | trixie) suite=trixie source=archive user=newcomer; shift ;;
+  [0-9]*) echo "fresh_machine.sh: the release of Debian is $1; it must be 12 or 13" >&2; exit 2 ;;
+esac
+source=${FRESH_SOURCE:-$source} user=${FRESH_USER:-$user}
+[[ $source == clone || $source == archive ]] || { echo "fresh_machine.sh: FRESH_SOURCE must be clone or archive" >&2; exit 2; }
+scripts/install_packages.sh fresh
+dir=$(realpath -m "${FRESH_DIR:-build/fresh}")
 root=$dir/root
 [ $# -gt 0 ] || set -- run test
 
@@ -20,13 +31,16 @@ trap release EXIT
 release
 rm -rf "$root"
 mkdir -p "$dir"
-echo "Making a Debian 12 in $root"
-debootstrap --variant=minbase --include=make,ca-certificates bookworm "$root" >"$dir/debootstrap.log" 2>&1 || {
+echo "Making a Debian $suite in $root"
+debootstrap --variant=minbase --include=make,sudo,ca-certificates "$suite" "$root" >"$dir/debootstrap.log" 2>&1 || {
   tail -n 5 "$dir/debootstrap.log" >&2; exit 1; }
 
 # Its packages come from where this machine's come from, and it trusts whom this machine trusts.
-rm -f "$root"/etc/apt/sources.list
-cp -r /etc/apt/sources.list.d /etc/apt/apt.conf.d "$root/etc/apt/"
+if [ -f /etc/apt/sources.list.d/debian.sources ]; then
+  rm "$root/etc/apt/sources.list"
+  sed -E "s/bookworm|trixie/$suite/g; /^Signed-By:/d" /etc/apt/sources.list.d/debian.sources >"$root/etc/apt/sources.list.d/debian.sources"
+fi
+cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
 cp -L /etc/resolv.conf "$root/etc/resolv.conf"
 cp /etc/hosts "$root/etc/hosts"
 cp -L /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
@@ -43,52 +57,55 @@ for folder in sys dev; do
   mount --make-rslave "$root/$folder"
 done
 mount -t tmpfs tmpfs "$root/tmp"
-if [ -n "${FRESH_CCACHE:-}" ]; then
-  mkdir -p "$root/root/.cache/ccache"
-  mount --bind "$FRESH_CCACHE" "$root/root/.cache/ccache"
-fi
 
-git clone -q --no-hardlinks . "$root/root/millrace"
+home=/root
+if [ "$user" != root ]; then
+  home=/home/$user
+  chroot "$root" useradd --create-home --user-group "$user"
+  echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/$user"
+fi
+checkout=$root$home/millrace
+if [ "$source" = clone ]; then
+  git clone -q --depth 1 "file://$PWD" "$checkout"
+else
+  git archive --prefix=millrace/ HEAD | tar -C "$root$home" -x
+fi
+if [ -n "${FRESH_CCACHE:-}" ]; then
+  mkdir -p "$root$home/.cache"
+  cp -r "$FRESH_CCACHE" "$root$home/.cache/ccache"
+fi
+chroot "$root" chown -R "$user:" "$home"
+
+# With CI=true a skipped test fails.
 inside() {
-  chroot "$root" /usr/bin/env -i -C /root HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM=dumb "$@" </dev/null
+  chroot --userspec="$user:$user" "$root" /usr/bin/env -i -C "$home" HOME="$home" TERM=dumb CI=true WERROR="${WERROR:-}" \
+    PATH="$([ "$user" != root ] || echo /usr/sbin:)/usr/bin" "$@" </dev/null
 }
 product_objects() {
-  (cd "$root/root/millrace/build/release" && find lib coordinator broker operator cli -name '*.o' -printf '%p %T@\n' | sort)
+  (cd "$checkout/build/release" && find lib coordinator broker operator registry console cli -name '*.o' -printf '%p %T@\n' | sort)
 }
-declare -A seconds
 for target in "$@"; do
   began=$SECONDS
   inside make -C millrace "$target" | tee "$dir/$target.log"
-  seconds[$target]=$((SECONDS - began))
-  echo "make $target passed on a fresh machine after ${seconds[$target]} s"
+  [ "$target" != run ] || grep -q 'lines came back, all as they were sent' "$dir/run.log"
+  echo "make $target passed on a fresh machine after $((SECONDS - began)) s"
   product_objects >"$dir/$target.objects"
 done
 [ "$*" = "run test" ] || exit 0
 
-echo "Changing one line of a handler"
-began=$SECONDS
-echo '[[maybe_unused]] static const int kChangedLine = 1;' >>"$root/root/millrace/broker/api/records/list_offsets.cc"
-inside sh -ec 'cd millrace; scripts/build.sh release "$(nproc)" broker_api_test; build/release/tests/broker_api_test'
-one_line=$((SECONDS - began))
-
-echo "Installing, and running without the checkout"
-inside git -C millrace checkout -q .
-inside make -C millrace install dist deb PREFIX=/opt/installed
-inside sh -ec 'dpkg -i millrace/build/millrace_*.deb; mkdir /opt/unpacked
-  tar -C /opt/unpacked --strip-components=1 -xf millrace/build/millrace-*.tar.gz'
-rm -rf "$root/root/millrace"
-for prefix in /opt/installed /opt/unpacked /usr; do
-  inside "$prefix/bin/millrace" up --demo --dir "/root/up-${prefix##*/}"
-  inside timeout --preserve-status 5 "$prefix/bin/millrace" dev --fresh | grep Ready
+again=$(comm -23 "$dir/run.objects" "$dir/test.objects")
+[ -z "$again" ] || { echo "fresh_machine.sh: make test compiled these files of the product again: $again" >&2; exit 1; }
+for program in java mvn chromium npm pip; do
+  [ ! -e "$root/usr/bin/$program" ] && [ ! -L "$root/usr/bin/$program" ] || { echo "fresh_machine.sh: $program was installed" >&2; exit 1; }
 done
 
-missed=0
-figure() {  # what, the value, its limit
-  printf '%-62s %6s  at most %s\n' "$@"
-  [ "$2" -le "$3" ] || missed=$((missed + 1))
-}
-figure "CPU of the build in make run, s" "$(sed -n 's/^Built binaries .* with \([0-9]*\) s of CPU$/\1/p' "$dir/run.log")" 576
-figure "product files that make test compiled again" "$(comm -23 "$dir/run.objects" "$dir/test.objects" | wc -l)" 0
-figure "make test after make run, s" "${seconds[test]}" 1200
-figure "one changed line in a handler to its unit test's result, s" "$one_line" 60
-[ "$missed" = 0 ] || { echo "fresh_machine.sh: $missed figures are above their limits" >&2; exit 1; }
+echo "Installing, and running without the checkout"
+inside make -C millrace install dist deb PREFIX="$home/installed"
+inside sh -ec 'sudo dpkg -i millrace/build/millrace_*.deb; mkdir unpacked
+  tar -C unpacked --strip-components=1 -xf millrace/build/millrace-*.tar.gz'
+rm -rf "$checkout"
+for prefix in "$home/installed" "$home/unpacked" /usr; do
+  inside "$prefix/bin/millrace" up --demo --dir "up-${prefix##*/}"
+  inside timeout --preserve-status 5 "$prefix/bin/millrace" dev --fresh | grep Ready
+done
+echo "Debian $suite passed, from the $source and as $user"

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import urllib.parse
 
-COMPILED_IN = {"nlohmann-json3-dev", "libcli11-dev", "libboost1.81-dev", "node-preact", "libjs-dygraphs", "libprotobuf-dev"}
+COMPILED_IN = {"nlohmann-json3-dev", "libcli11-dev", "node-preact", "libjs-dygraphs", "libprotobuf-dev"}
 
 
 def check_sbom(checks, root, sysroot=""):
@@ -19,7 +19,7 @@ def check_sbom(checks, root, sysroot=""):
     names = {path.name for path in root.rglob("*") if path.is_file() and not path.is_symlink() and path.read_bytes().startswith(b"\x7fELF")}
     patterns = [f"*/bin/{name}".replace("/nc", "/nc.openbsd") if ".so" not in name else f"*/lib/*-linux-gnu/{name}"
                 for name in names if not name.startswith("millrace")]
-    owners = {line.split(":")[0] for line in dpkg_query("-S", *patterns) if not line.startswith("diversion")}
+    owners = {line.split(":")[0] for line in dpkg_query("-S", *patterns, "/usr/include/boost/version.hpp") if not line.startswith("diversion")}
     if (root / "etc/ssl/certs/ca-certificates.crt").exists():
         owners.add("ca-certificates")
     wanted = set(dpkg_query("-W", "-f", "${Package}@${Version}\n", *owners, *COMPILED_IN))

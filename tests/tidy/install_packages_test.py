@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """scripts/install_packages.sh upgrades the C headers before the first build, so that `make test` need not compile the product again.
-Stand-ins for dpkg-query and apt-get play a machine whose Node.js comes from another source and provides npm."""
+Stand-ins for dpkg-query and apt-get play a machine whose Node.js comes from another source and provides npm.
+Its sources lack Boost 1.81 and OpenJDK 17, for which there are alternatives, and a font, for which there is none."""
 import os
 import pathlib
 import subprocess
@@ -10,14 +11,22 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = {
     "dpkg-query": "echo 'installed nodejs, npm'; echo 'installed cmake, '; echo 'config-files ccache, '",
+    "apt-cache": """for name in "${@:2}"; do
+                      case $name in
+                        libboost1.81-dev | fonts-inter) ;;
+                        openjdk-17-*) echo "$name:"; echo '  Candidate: (none)' ;;
+                        *) echo "$name:"; echo '  Candidate: 1' ;;
+                      esac
+                    done""",
     "apt-get": """[[ " $* " != *" npm "* ]] || { echo 'nodejs : Conflicts: npm'; exit 100; }
                   [[ " $* " != *" libclang-rt-19-dev "* ]] || echo 'Inst libc6-dev [2.36-9] (2.36-10 Debian)'
                   echo 'Inst libfuse3-dev (3.14.0-4 Debian)'""",
 }
 # For the sections: the packages that the plan must have, and those that it must not have.
 EXPECTED = {
-    "build run": ({"clang-19", "ccache", "libc6-dev"}, {"cmake", "libfuse3-dev", "chromium"}),
-    "test": ({"chromium"}, {"npm", "libc6-dev"}),
+    "build run": ({"clang-19", "ccache", "libc6-dev", "libboost1.83-dev"}, {"cmake", "libfuse3-dev", "chromium", "libboost1.81-dev"}),
+    "test": ({"catch2"}, {"chromium", "maven", "openjdk-21-jdk-headless", "clang-tidy-22", "python3-pip"}),
+    "check": ({"chromium", "openjdk-21-jdk-headless"}, {"npm", "libc6-dev", "openjdk-17-jdk-headless"}),
 }
 
 
@@ -34,6 +43,9 @@ def main():
             if wanted - planned or unwanted & planned:
                 failures += 1
                 print(f"{sections}: the plan lacks {sorted(wanted - planned)}, and wrongly has {sorted(unwanted & planned)}")
+        refused = subprocess.run([ROOT / "scripts/install_packages.sh", "--plan", "pictures"], capture_output=True, text=True,
+                                 env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}, check=False)
+        assert refused.returncode == 1 and "do not offer: fonts-inter\n" in refused.stderr, refused
     return 1 if failures else 0
 
 

@@ -25,7 +25,7 @@ from harness.prometheus import get
 from harness.waiting import eventually, holds_within
 
 SECONDS = 120
-POSTGRES = pathlib.Path("/usr/lib/postgresql/15/bin")
+POSTGRES = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), default=pathlib.Path("/usr/lib/postgresql/15/bin"))
 USER = "postgres" if os.geteuid() == 0 else None  # PostgreSQL does not run as root.
 ROWS = "1000"
 
