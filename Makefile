@@ -1,43 +1,68 @@
 # Every target installs what it needs and builds first. `make run` and `make test` are the two that a newcomer needs.
-# With ARCH=amd64 or ARCH=arm64, build, dist, deb and image compile for that architecture. CROSS is empty if it is this machine's own.
+# With ARCH=amd64 or ARCH=arm64, build, dist, deb, image and release compile for that architecture. CROSS is empty if it is this machine's own.
 ARCH    =
-CROSS  := $(filter-out $(shell dpkg --print-architecture),$(subst aarch64,arm64,$(subst x86_64,amd64,$(ARCH))))
+debian_arch = $(subst aarch64,arm64,$(subst x86_64,amd64,$(1)))
+CROSS  := $(filter-out $(call debian_arch,$(shell uname -m)),$(call debian_arch,$(ARCH)))
 RELEASE = $(if $(CROSS),cross-$(CROSS),release)
 $(if $(filter-out amd64 arm64,$(CROSS)),$(error ARCH is $(ARCH); it must be amd64 or arm64))
-$(if $(and $(CROSS),$(filter-out build dist deb image,$(MAKECMDGOALS))),$(error ARCH=$(ARCH) works only with build, dist, deb and image))
+$(if $(and $(CROSS),$(filter-out build dist deb image release,$(MAKECMDGOALS))),$(error ARCH=$(ARCH) works only with build, dist, deb, image and release))
 
 PRESET ?= $(RELEASE)
 PREFIX ?= /usr/local
 JOBS   ?= $(shell nproc)
 IP_FAMILIES ?= IPv4 IPv6
 BIN     = build/$(PRESET)/bin
+# Most tests wait for timers more than they compute, so two share a core. More than eight would compete for the disk.
+TEST_JOBS ?= $(shell echo $$(($(JOBS) < 4 ? 2 * $(JOBS) : 8)))
+RESUMING = $(if $(filter-out 0,$(RESUME)),--resume)
 
-.PHONY: help build run install test interop proof lint bench e2e reference pictures dist deb image fmt packages test-packages clean
+ifneq ($(filter interop,$(MAKECMDGOALS)),)
+SUBJECTS := $(shell sed -n 's/^\([a-z][a-z]*\) .*/\1/p' tests/interop/parts.txt)
+$(if $(filter-out $(SUBJECTS),$(PARTS)),$(error There is no part '$(filter-out $(SUBJECTS),$(PARTS))'; the parts are $(SUBJECTS)))
+endif
+
+.PHONY: help build run install unit test check interop proof lint bench e2e reference pictures dist deb image release version fmt clean
+.PHONY: system packages test-packages check-packages
+# The targets share one build directory, and ninja uses JOBS cores by itself.
+.NOTPARALLEL:
 
 help:
+	@echo "The times are for two cores, after the compilation."
 	@echo "make run      build, start the quickstart on this machine, send messages through it"
-	@echo "make test     build and run the tests that every change must pass; interop, proof and e2e run the others"
-	@echo "make interop  the long suites: clients, brokers and tests of others on ensembles of ours"
-	@echo "make proof    sanitizers, new seeds, fuzzing, mutants and losses of power; PARTS=\"...\" chooses (docs/testing.md)"
-	@echo "make build    binaries in build/release/bin"
+	@echo "make test     the unit tests, the simulator, the two promises, and a short walk through each feature (5 min)"
+	@echo "make unit     only the unit tests, or some of them: PARTS=broker_api"
+	@echo "make check    the linters, and the other tests that every change must pass (15 min, and clang-tidy)"
+	@echo "make interop  the long suites with clients and servers of others; PARTS=\"...\" chooses, and RESUME=1 continues a run"
+	@sed -n 's/^[a-z]/                &/p' tests/interop/parts.txt
+	@echo "make proof    sanitizers, seeds, fuzzing, mutants, long repetitions and emulated machines (several hours);"
+	@echo "              it takes PARTS and RESUME too (docs/testing.md)"
+	@echo "make build    binaries in build/release/bin; WERROR=1 turns warnings into errors"
 	@echo "make install  the programs into PREFIX (default /usr/local)"
-	@echo "make bench    our figures beside the Java servers; OPTIONS=--headline runs only the main goals (docs/performance.md)"
+	@echo "make bench    our figures beside the Java servers; OPTIONS=--headline runs only the main goals (tests/bench/README.md)"
 	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba, pip),"
-	@echo "              once with IPv4 and once with IPv6; IP_FAMILIES=IPv6 chooses one"
+	@echo "              once with IPv4 and once with IPv6; IP_FAMILIES=IPv6 and PARTS=\"...\" choose (tests/e2e/README.md)"
 	@echo "make reference regenerate docs/reference from the programs"
 	@echo "make pictures the pictures of the dashboards and of the console in docs/, from clusters that run for four minutes"
 	@echo "make dist     an archive in build/ that runs where it is unpacked"
 	@echo "make deb      a Debian package in build/, with units for systemd"
 	@echo "make image    the container image as an archive in build/"
-	@echo "              build, dist, deb and image take ARCH=arm64 or ARCH=amd64 to compile for another architecture"
+	@echo "make release  all files of a release, with their checksums (docs/releasing.md)"
+	@echo "              build, dist, deb, image and release take ARCH=arm64 or ARCH=amd64 to compile for another architecture"
+	@echo "make version  carry a new version from CMakeLists.txt into the chart, the manifests and tests/promises"
 	@echo "make lint     the house rules; format, linters and types of new files, or of those added since BASE (CONTRIBUTING.md)"
 	@echo "make fmt      format the C++ files that are new or changed, and the page of the console"
 
-packages:
+system:
+	@scripts/check_system.sh
+
+packages: system
 	@scripts/install_packages.sh build run $(if $(CROSS),cross)
 
-test-packages:
-	@scripts/install_packages.sh build run test image
+test-packages: system
+	@scripts/install_packages.sh build run test
+
+check-packages: system
+	@scripts/install_packages.sh build run test check image release
 
 build: packages
 	@scripts/build.sh $(PRESET) $(JOBS) binaries
@@ -48,38 +73,50 @@ run: build
 install: build
 	@scripts/install.sh "$(DESTDIR)$(PREFIX)" $(BIN)
 
-# Most of these tests wait for timers more than they compute, so four share two cores.
+unit: test-packages
+	@scripts/build.sh $(PRESET) $(JOBS) $(or $(PARTS:%=%_test),unit_tests)
+	@scripts/ctest_twice.sh build/$(PRESET) --parallel $(JOBS) -R "^unit/($$(echo '$(or $(strip $(PARTS)),.*)' | tr ' ' '|'))$$"
+
 test: test-packages
+	@scripts/build.sh $(PRESET) $(JOBS) quick_tests
+	@scripts/ctest_twice.sh build/$(PRESET) --label-regex '^quick$$' --parallel $(TEST_JOBS)
+
+# clang-tidy runs before the tests and not among them, because it takes all cores for minutes.
+check: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/test.sh $(PRESET) --label-exclude long --parallel 4
+	@scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS)
+	@scripts/with_test_tools.sh scripts/ctest_twice.sh build/$(PRESET) --label-exclude '^(quick|long)$$' --parallel $(TEST_JOBS)
 
-interop: test-packages
-	@scripts/install_packages.sh interop cross
+interop: check-packages
+	@scripts/install_packages.sh interop
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/test.sh $(PRESET) --label-regex long --parallel 2
+	@scripts/with_test_tools.sh scripts/interop.py build/$(PRESET) $(PARTS) --jobs $$((($(TEST_JOBS) + 1) / 2)) $(RESUMING)
 
-proof: test-packages
-	@scripts/proof.py $(PARTS) --jobs $(JOBS) $(OPTIONS)
+proof: check-packages
+	@$(if $(filter soak emulated,$(or $(PARTS),soak)),scripts/install_packages.sh interop cross)
+	@scripts/with_test_tools.sh scripts/proof.py $(PARTS) --jobs $(JOBS) $(RESUMING) $(OPTIONS)
 
-lint: test-packages
+lint: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
 	@python3 tests/tidy/tidy.py
 	@scripts/lint.py --build build/$(PRESET) $(if $(filter-out all,$(BASE)),--baseline $(BASE))
 
-bench: test-packages
+bench: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
 	@tests/bench/run.sh $(BIN) $(OPTIONS)
 
 e2e: build
 	@scripts/install_packages.sh image e2e
-	@for family in $(IP_FAMILIES); do CLUSTER_IP_FAMILY=$$family PYTHONPATH="$(CURDIR)/tests" tests/e2e/run.py || exit; done
+	@for family in $(IP_FAMILIES); do \
+	  CLUSTER_IP_FAMILY=$$family PYTHONPATH="$(CURDIR)/tests" tests/e2e/run.py $(if $(PARTS),--parts $(PARTS)) || exit; \
+	done
 
 reference: build
-	@scripts/install_packages.sh test
+	@scripts/install_packages.sh test check
 	@PYTHONPATH="$(CURDIR)/tests" scripts/reference.py $(BIN)
 
 pictures: build
-	@scripts/install_packages.sh test pictures
+	@scripts/install_packages.sh test check pictures
 	@PYTHONPATH="$(CURDIR)/tests" scripts/dashboard_pictures.py $(BIN)
 	@PYTHONPATH="$(CURDIR)/tests" scripts/console_picture.py $(BIN)
 
@@ -92,6 +129,16 @@ deb: build
 image: build
 	@scripts/install_packages.sh image
 	@scripts/image.sh "" build/$(RELEASE)/bin build/millrace-image$(CROSS:%=-%).tar
+
+release: build
+	@scripts/install_packages.sh image release
+	@scripts/release.sh build/$(RELEASE)/bin
+
+version: reference
+	@scripts/install_packages.sh release
+	@scripts/render_manifests.sh $(BIN)/millrace-operator
+	@PYTHONPATH="$(CURDIR)/tests" /usr/bin/python3 tests/promises/offered.py $(BIN) --record .
+	@PYTHONPATH="$(CURDIR)/tests" /usr/bin/python3 tests/promises/version.py $(BIN) --record
 
 fmt:
 	@{ scripts/lint.py --list; git diff --name-only --diff-filter=d HEAD; } | grep -E '\.(cc|h)$$' | sort -u | xargs -r clang-format-19 -i

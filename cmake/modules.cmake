@@ -3,20 +3,25 @@
 # include. It is the only declaration of the layers: tests/tidy reads it and checks the #include lines against it. PRIVATE_LINK is for
 # third-party libraries used in .cc only. ALONE names files that stay out of the unity build, because they have flags of their own.
 # LAYERS names subdirectories that belong to the module, lowest first. Each may include only itself and those before it.
+# With BY_LAYER each of them is compiled apart, so that a change in a large module compiles only a part of it again.
 # A product may set MILLRACE_OPTIMISATION to a library of options from toolchain.cmake.
 function(millrace_module)
-  cmake_parse_arguments(ARG "" "" "LINK;PRIVATE_LINK;ALONE;LAYERS" ${ARGN})
+  cmake_parse_arguments(ARG "BY_LAYER" "" "LINK;PRIVATE_LINK;ALONE;LAYERS" ${ARGN})
   file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
   string(REPLACE "/" "_" target ${path})
+  list(TRANSFORM ARG_ALONE PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  add_library(${target} STATIC ${ARG_ALONE})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
   foreach(layer ${ARG_LAYERS})
     file(GLOB more CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${layer}/*.cc)
-    list(APPEND sources ${more})
+    if(ARG_BY_LAYER)
+      millrace_sources(${target} ${more})
+    else()
+      list(APPEND sources ${more})
+    endif()
   endforeach()
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
-  list(TRANSFORM ARG_ALONE PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   list(REMOVE_ITEM sources "" ${ARG_ALONE})
-  add_library(${target} STATIC ${ARG_ALONE})
   millrace_sources(${target} ${sources})
   target_link_libraries(${target} PUBLIC millrace_flags fmt::fmt ${ARG_LINK} PRIVATE ${ARG_PRIVATE_LINK} ${MILLRACE_OPTIMISATION})
   if("nlohmann_json::nlohmann_json" IN_LIST ARG_PRIVATE_LINK AND MILLRACE_PRECOMPILED STREQUAL "precompiled_code")
@@ -82,6 +87,7 @@ const char* const millrace::testing::kSourceDirectory = \"${CMAKE_SOURCE_DIR}\";
   millrace_precompiled(${module}_test precompiled_test)
   set_target_properties(${module}_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME unit/${module} COMMAND ${module}_test)
+  millrace_suite(quick unit/${module})
   if(NOT TARGET unit_tests)
     add_custom_target(unit_tests)
   endif()

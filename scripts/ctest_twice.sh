@@ -11,7 +11,7 @@ results=$(realpath "$directory")/Testing/results.xml
 ended() { grep -c "<testcase .*status=\"$1\"" "$results" || true; }
 
 rm -f "$failures" "$results"
-ctest --test-dir "$directory" --output-on-failure --output-junit "$results" "$@" || true
+ctest --test-dir "$directory" --output-on-failure --timeout 600 --output-junit "$results" "$@" || true
 grep -qs '<testcase ' "$results" || { echo "No test was run"; exit 1; }
 echo "The slowest tests:"
 sed -n 's/.*<testcase name="\([^"]*\)".* time="\([^"]*\)".*/\2 \1/p' "$results" | sort -gr | awk 'NR <= 10 { printf "%7.0f s  %s\n", $1, $2 }'

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the format checker, the linters and the type checker on the files that were added after the commit BASELINE.
 
-Older files are not checked, even after they have been moved or changed. `make test` runs each checker as the test lint/NAME.
+Older files are not checked, even after they have been moved or changed. `make check` runs all checkers.
 """
 import argparse
 import collections
@@ -143,7 +143,7 @@ def clang_tidy(checkout: Checkout) -> bool:
         candidates.append(checkout.build / f"CMakeFiles/{path.stem}.dir/cmake_pch.hxx.cxx")  # if it is precompiled
         run = next((known[file] for file in candidates if file in known), None)
         if run is None:
-            print(f"{name}: the build in {checkout.build} does not compile this file; run `make test` to configure it")
+            print(f"{name}: the build in {checkout.build} does not compile this file; run `make check` to configure it")
             return False
         program = re.sub(r"^((tests/unit/)?[^/]+).*", r"\1", name)
         groups[run.unit if program == "tests" else program, run.precompiled][name] = run
@@ -213,7 +213,6 @@ def main() -> int:
     parser.add_argument("--build", type=pathlib.Path, help="a finished build, for clang-tidy (default: build/release)")
     parser.add_argument("--baseline", default=BASELINE, help="the last commit whose files are not checked")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
-    parser.add_argument("--part", choices=("product", "tests"), help="only the files outside tests/, or only those in it")
     parser.add_argument("--changed", action="store_true",
                         help="only the files that differ from the upstream branch, unless there is none or LINT_ALL is set")
     parser.add_argument("--list", action="store_true", help="print the new files")
@@ -224,8 +223,7 @@ def main() -> int:
     if subprocess.run(["git", "cat-file", "-e", options.baseline], cwd=root, capture_output=True, check=False).returncode != 0:
         print(f"The commit {options.baseline} is not in this checkout, so the new files are unknown. Run `git fetch --unshallow`.")
         return SKIPPED
-    files = [name for name in find_new_files(root, options.baseline)
-             if options.part is None or name.startswith("tests/") == (options.part == "tests")]
+    files = find_new_files(root, options.baseline)
     if options.changed and not os.environ.get("LINT_ALL") and (changed := find_changed_files(root)) is not None:
         files = [name for name in files if name in changed]
     checkout = Checkout(root, (options.build or root / "build/release").resolve(), files, options.jobs)

@@ -21,6 +21,8 @@ import subprocess
 import sys
 import time
 
+from long_runs.passed_tests import PassedTests
+
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 OUTPUT = ROOT / "build" / "proof"
 SKIPPED = 77
@@ -42,6 +44,10 @@ class Job:
     command: list[str]
     directory: str = str(ROOT)
     seconds: float = SECONDS_MAX
+
+    @property
+    def line(self) -> str:
+        return shlex.join(self.command)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -85,6 +91,8 @@ class Build:
 def execute(job: Job, log: pathlib.Path, show_output: bool) -> str | None:
     """Returns why the job failed, or None. The reports of ThreadSanitizer go to files, because a test may kill the server that has one."""
     reports = log.with_suffix(".tsan")
+    for earlier in log.parent.glob(f"{reports.name}.*"):
+        earlier.unlink()
     environment = {**os.environ, "TSAN_OPTIONS": f"log_path={reports} {os.environ.get('TSAN_OPTIONS', '')}",
                    "UBSAN_OPTIONS": f"print_stacktrace=1 {os.environ.get('UBSAN_OPTIONS', '')}"}
     with (log.open("w") as output,
@@ -111,10 +119,13 @@ def end_group(group: int) -> None:
         os.killpg(group, signal.SIGKILL)
 
 
-def run_jobs(part: str, jobs: list[Job], at_once: int, show_output: bool = False) -> Tally:
+def run_jobs(part: str, passed: PassedTests, chosen: list[Job], at_once: int, show_output: bool = False) -> Tally:
     logs = OUTPUT / part
-    shutil.rmtree(logs, ignore_errors=True)
-    logs.mkdir(parents=True)
+    if not passed.resume:
+        shutil.rmtree(logs, ignore_errors=True)
+    logs.mkdir(parents=True, exist_ok=True)
+    remaining = set(passed.begin([job.line for job in chosen]))
+    jobs = [job for job in chosen if job.line in remaining]
 
     def run(job: Job) -> tuple[Job, pathlib.Path, str | None, float]:
         began = time.monotonic()
@@ -130,21 +141,32 @@ def run_jobs(part: str, jobs: list[Job], at_once: int, show_output: bool = False
             if why:
                 failed += 1
                 tail = log.read_text(errors="replace").splitlines()[-LINES_SHOWN:]
-                print(*tail, f"{job.name} failed: {why}", f"command: {shlex.join(job.command)}", f"output: {log}", sep="\n", flush=True)
+                print(*tail, f"{job.name} failed: {why}", f"command: {job.line}", f"output: {log}", sep="\n", flush=True)
+            else:
+                passed.add(job.line)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
         for group in list(RUNNING):
             end_group(group)
-    return Tally(len(jobs) - failed, failed)
+    return Tally(len(chosen) - failed, failed)
 
 
-def run_script(command: list[str]) -> Tally:
-    """Runs a script that shows its own progress and whose last line has the counts."""
+def run_script(command: list[str], passed: PassedTests, chosen: list[str], success: str) -> Tally:
+    """Runs a script that takes the chosen tests as arguments, shows its own progress and ends with the counts.
+
+    `success` matches the line of a test that has passed, and captures that test.
+    """
+    prefix = shlex.join(command) + " "
+    remaining = [line.removeprefix(prefix) for line in passed.begin([prefix + test for test in chosen])]
+    if not remaining:
+        return Tally(len(chosen))
     tally = None
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen([*command, *remaining], stdout=subprocess.PIPE, text=True) as process:
         for line in process.stdout or ():
+            if test := re.match(success, line):
+                passed.add(prefix + test[1])
             if counts := re.fullmatch(r"(\d+) passed, (\d+) failed\n", line):
-                tally = Tally(int(counts[1]), int(counts[2]))
+                tally = Tally(len(chosen) - len(remaining) + int(counts[1]), int(counts[2]))
             else:
                 print(line, end="", flush=True)
     if tally is None or (process.returncode != 0 and tally.failed == 0):
@@ -162,7 +184,7 @@ def seed_jobs(build: Build, options: argparse.Namespace, seeds: range) -> list[J
     """One job for each seed in each world of the simulator, so that a failed invariant ends no other seed."""
     build.make(["sim_test"])
     jobs = []
-    for world in build.tests("-L", "world", "-R", options.only):
+    for world in build.tests("-L", "^world$", "-R", options.only):
         words = list(world.command)
         for option in "--first", "--seeds":
             at = words.index(option)
@@ -182,23 +204,24 @@ def sanitized_programs(kind: str, options: argparse.Namespace) -> list[Job]:
 
 def unit(options: argparse.Namespace) -> Tally:
     """the unit tests under AddressSanitizer and UBSan"""
-    return run_jobs("unit", sanitized_programs("unit", options), options.jobs)
+    return run_jobs("unit", options.passed, sanitized_programs("unit", options), options.jobs)
 
 
 def sim(options: argparse.Namespace) -> Tally:
     """the first seeds of each simulated world under AddressSanitizer and UBSan"""
-    return run_jobs("sim", seed_jobs(Build(SANITIZED, options.jobs), options, range(1, SANITIZED_SEEDS + 1)), options.jobs)
+    jobs = seed_jobs(Build(SANITIZED, options.jobs), options, range(1, SANITIZED_SEEDS + 1))
+    return run_jobs("sim", options.passed, jobs, options.jobs)
 
 
 def corpus(options: argparse.Namespace) -> Tally:
     """the corpus of each fuzz target under AddressSanitizer and UBSan"""
-    return run_jobs("corpus", sanitized_programs("fuzz", options), options.jobs)
+    return run_jobs("corpus", options.passed, sanitized_programs("fuzz", options), options.jobs)
 
 
 def fuzz(options: argparse.Namespace) -> Tally:
     """a timed search of each fuzz target"""
     targets = [test.name.partition("/")[2] for test in sanitized_programs("fuzz", options)]
-    return run_script([str(ROOT / "tests/fuzz/search.sh"), str(options.fuzz_seconds), *targets])
+    return run_script([str(ROOT / "tests/fuzz/search.sh"), str(options.fuzz_seconds)], options.passed, targets, r"(\w+): nothing found")
 
 
 def threads(options: argparse.Namespace) -> Tally:
@@ -211,23 +234,31 @@ def threads(options: argparse.Namespace) -> Tally:
     release.make(["rdkafka_load"])
     producers = {str(build.directory / "tests/rdkafka_load"): str(release.directory / "tests/rdkafka_load")}
     jobs = [dataclasses.replace(test, command=[producers.get(word, word) for word in test.command]) for test in build.tests(*selection)]
-    return run_jobs("threads", jobs, 1)
+    return run_jobs("threads", options.passed, jobs, 1)
 
 
 def seeds(options: argparse.Namespace) -> Tally:
     """new seeds in each simulated world"""
-    chosen = range(options.first_seed, options.first_seed + options.seeds)
+    kept = OUTPUT / "first_seed"
+    earlier = kept.read_text() if options.resume and kept.exists() else ""
+    first = options.first_seed or int(earlier or random.randrange(1 << 20, 1 << 40))
+    kept.write_text(str(first))
+    chosen = range(first, first + options.seeds)
     jobs = seed_jobs(Build("release", options.jobs), options, chosen)
     print(f"The seeds are {chosen[0]} to {chosen[-1]}; --first-seed {chosen[0]} repeats them.", flush=True)
-    return run_jobs("seeds", jobs, options.jobs)
+    return run_jobs("seeds", options.passed, jobs, options.jobs)
 
 
 def mutants(options: argparse.Namespace) -> Tally:
     """small faults in our own code, each of which a test has to notice"""
     build = Build("release", options.jobs)
-    command = [str(ROOT / "tests/sim/mutants.py"), str(build.directory), *options.mutants, "--jobs", str(options.jobs)]
-    build.make(subprocess.run([*command, "--targets"], stdout=subprocess.PIPE, text=True, check=False).stdout.split())
-    return run_script(command)
+    command = [str(ROOT / "tests/sim/mutants.py"), str(build.directory), "--jobs", str(options.jobs)]
+
+    def ask(option: str) -> str:
+        return subprocess.run([*command, *options.mutants, option], stdout=subprocess.PIPE, text=True, check=False).stdout
+    build.make(ask("--targets").split())
+    numbers = re.findall(r"^mutant (\d+),", ask("--list"), re.MULTILINE)
+    return run_script(command, options.passed, numbers, r"\S+ killed by \w+ \(\d+ s\): mutant (\d+),")
 
 
 def power(options: argparse.Namespace) -> Tally:
@@ -235,8 +266,8 @@ def power(options: argparse.Namespace) -> Tally:
     build = Build("release", options.jobs)
     build.make([*SERVERS, "rdkafka_load", "zk_load"])
     jobs = [dataclasses.replace(test, command=[*test.command, str(options.losses)], seconds=test.seconds * max(1, options.losses / 100))
-            for test in build.tests("-L", "power", "-R", options.only)]
-    return run_jobs("power", jobs, 1, show_output=True)
+            for test in build.tests("-L", "proof:power", "-R", options.only)]
+    return run_jobs("power", options.passed, jobs, 1, show_output=True)
 
 
 def kills(options: argparse.Namespace) -> Tally:
@@ -244,11 +275,38 @@ def kills(options: argparse.Namespace) -> Tally:
     build = Build("release", options.jobs)
     build.make(SERVERS)
     jobs = [dataclasses.replace(test, command=[*test.command, str(options.rounds)], seconds=test.seconds * max(1, options.rounds / 100))
-            for test in build.tests("-L", "kills", "-R", options.only)]
-    return run_jobs("kills", jobs, 1, show_output=True)
+            for test in build.tests("-L", "proof:kills", "-R", options.only)]
+    return run_jobs("kills", options.passed, jobs, 1, show_output=True)
 
 
-PARTS = {part.__name__: part for part in (power, kills, seeds, mutants, unit, sim, corpus, fuzz, threads)}
+def declared_tests(part: str, options: argparse.Namespace, target: str, at_once: int) -> Tally:
+    """Runs the tests of the suite proof:PART with the arguments that CMake declares."""
+    build = Build("release", options.jobs)
+    build.make([target])
+    return run_jobs(part, options.passed, build.tests("-L", f"proof:{part}", "-R", options.only), at_once)
+
+
+def soak(options: argparse.Namespace) -> Tally:
+    """long repetitions on real processes: hundreds of kills, and thousands of resources"""
+    return declared_tests("soak", options, "all", options.jobs)
+
+
+def worlds(options: argparse.Namespace) -> Tally:
+    """long series of fixed seeds in the simulator"""
+    return declared_tests("worlds", options, "sim_test", options.jobs)
+
+
+def releases(options: argparse.Namespace) -> Tally:
+    """upgrades and rollbacks with earlier releases, which are compiled from the git history"""
+    return declared_tests("releases", options, "binaries", 1)
+
+
+def emulated(options: argparse.Namespace) -> Tally:
+    """the build for arm64, and kernel TLS, under QEMU"""
+    return declared_tests("emulated", options, "all", 1)
+
+
+PARTS = {part.__name__: part for part in (power, kills, soak, worlds, seeds, mutants, releases, emulated, unit, sim, corpus, fuzz, threads)}
 
 
 def positive(text: str) -> int:
@@ -264,7 +322,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), help="compilers or tests at the same time")
     parser.add_argument("--only", default=".", metavar="PATTERN", help="only the tests and worlds whose name in ctest matches")
     parser.add_argument("--seeds", type=positive, default=50, help="new seeds for each world (default: 50)")
-    parser.add_argument("--first-seed", type=positive, default=random.randrange(1 << 20, 1 << 40), help="default: random")
+    parser.add_argument("--first-seed", type=positive, help="default: random, or that of the run that is resumed")
+    parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed on the same sources")
     parser.add_argument("--fuzz-seconds", type=positive, default=30, help="for each fuzz target (default: 30)")
     parser.add_argument("--losses", type=positive, default=120, help="losses of power for each kind of server (default: 120)")
     parser.add_argument("--rounds", type=positive, default=100, help="rounds of kills (default: 100)")
@@ -277,6 +336,7 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
+    options.passed = PassedTests(OUTPUT / "passed", ROOT, options.resume)
     tallies = {}
     for name in options.parts or PARTS:
         print(f"== {name}: {PARTS[name].__doc__}", flush=True)
@@ -298,4 +358,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main())
     except KeyboardInterrupt:
+        print("Interrupted. Add RESUME=1 to the command to continue.")
         sys.exit(128 + signal.SIGINT)

@@ -1,5 +1,9 @@
+include(suites)
 set(MILLRACE_UNITY_FILES 32)  # files of tests are larger
-find_package(Catch2 2.13 REQUIRED)
+find_package(Catch2 REQUIRED)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  configure_file(${CMAKE_SOURCE_DIR}/cmake/catch2_v3.h.in ${CMAKE_BINARY_DIR}/generated/catch2/catch.hpp COPYONLY)
+endif()
 millrace_precompiled_owner(precompiled_test cmake/precompiled_test.h LINK Catch2::Catch2 millrace_unoptimised
                            AFTER lib_kafka_schemas lib_zk_schemas)
 
@@ -8,22 +12,21 @@ add_test(NAME tidy/tree COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)
 add_test(NAME tidy/python_imports COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/python_imports.py)
 add_test(NAME tidy/ctest_twice COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/ctest_twice_test.py)
 add_test(NAME tidy/install_packages COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/install_packages_test.py)
+add_test(NAME tidy/systems COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/systems_test.py)
+add_test(NAME tidy/resume COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/resume_test.py)
 add_test(NAME tidy/lint COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/lint_test.py)
 foreach(checker clang_format ruff shellcheck mypy biome tsc)
   add_test(NAME lint/${checker} COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py ${checker} --build ${CMAKE_BINARY_DIR} --jobs 2)
   set_tests_properties(lint/${checker} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-# Only clang-tidy uses both jobs. All files take it minutes, so it starts first and holds two of ctest's slots.
-foreach(part product tests)
-  add_test(NAME lint/clang_tidy.${part}
-           COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint.py clang_tidy --changed --part ${part} --build ${CMAKE_BINARY_DIR} --jobs 2)
-  set_tests_properties(lint/clang_tidy.${part} PROPERTIES SKIP_RETURN_CODE 77 PROCESSORS 2 COST 1000)
-endforeach()
+add_test(NAME lint/actionlint COMMAND ${CMAKE_SOURCE_DIR}/tests/support/actionlint.sh)
+set_tests_properties(lint/actionlint PROPERTIES SKIP_RETURN_CODE 77)
 
 # The system's Python has the Debian packages of the clients. PYTHONPATH is part of the command, not the property ENVIRONMENT, because
 # scripts/proof.py runs the commands without ctest.
 set(TEST_PYTHON /usr/bin/env PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR} /usr/bin/python3)
 
+add_test(NAME tidy/e2e_walk COMMAND ${TEST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/e2e/walk_test.py)
 add_test(NAME docs/links COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/links.py)
 add_test(NAME docs/figures COMMAND python3 ${CMAKE_SOURCE_DIR}/scripts/performance_tables.py --check)
 add_test(NAME docs/commands COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/tidy/commands.py $<TARGET_FILE_DIR:millrace>)
@@ -83,7 +86,7 @@ millrace_unit_test(console FOLDERS console LINK nlohmann_json::nlohmann_json)
 millrace_unit_test(cli FOLDERS cli LINK tests_support cli_container)
 
 # These start threads; make proof runs them under ThreadSanitizer.
-set_tests_properties(unit/lib_runtime unit/lib_tls unit/broker_server PROPERTIES LABELS threads)
+set_property(TEST unit/lib_runtime unit/lib_tls unit/broker_server APPEND PROPERTY LABELS threads)
 
 add_executable(operator_api_server support/api_server_main.cc)
 target_link_libraries(operator_api_server PRIVATE operator_local lib_runtime millrace_lightly_optimised)
@@ -99,3 +102,7 @@ add_subdirectory(sim)
 add_subdirectory(interop)
 add_subdirectory(promises)
 add_subdirectory(bench)
+
+# All that make test compiles.
+add_custom_target(quick_tests)
+add_dependencies(quick_tests binaries unit_tests sim_test)

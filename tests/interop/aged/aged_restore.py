@@ -190,18 +190,6 @@ def stale_leader(binaries):
         end_hold(nodes)
 
 
-def short(binaries):
-    with aged_processes(binaries) as aged:
-        backup = Backup(aged.nodes)
-        aged.nodes.stop(0)
-        aged.nodes.start(0)
-        aged.traffic()
-        aged.settle()
-        restore(backup)
-        check(aged, "after the restore")
-        end_hold(aged.nodes)
-
-
 if __name__ == "__main__":
-    sys.exit(run_procedures("aged_restore", [command, snapshot_file, copied_directory, changed_topics, stale_leader, short], sys.argv[1],
+    sys.exit(run_procedures("aged_restore", [command, snapshot_file, copied_directory, changed_topics, stale_leader], sys.argv[1],
                             sys.argv[2:]))

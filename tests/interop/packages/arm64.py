@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The cross build for arm64 under qemu-user: the unit tests, the archive with `millrace dev`, the Debian package and the image.
 
-Usage: arm64.py. It builds in build/cross-arm64. Exits with status 77 (skipped) on an arm64 machine, where `make test` covers all this.
+Usage: arm64.py. It builds in build/cross-arm64. Exits with status 77 (skipped) on an arm64 machine, where `make check` covers all this.
 """
 import json
 import os
