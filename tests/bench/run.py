@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Measures our servers and the Java servers in one run, in turn (ours, Java, ours, Java, …), and prints medians and the median
-of the ratios of the pairs. docs/performance.md describes the method. Exits with status 1 when a row failed."""
+of the ratios of the pairs. tests/bench/README.md describes the method. Exits with status 1 when a row failed."""
 import argparse
 import contextlib
 import functools

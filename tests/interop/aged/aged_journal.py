@@ -74,5 +74,19 @@ def replaced_partitions(binaries):
         check(aged, "the copied replicas lead and have been compacted")
 
 
+def removed_partitions(binaries):
+    """The advice for a full disk: before the replay, whole replicas that are in sync elsewhere are removed."""
+    with aged_processes(binaries) as aged:
+        nodes = aged.nodes
+        kill(aged, 0)
+        aged.traffic(brokers=[1, 2])
+        for place in aged.ledger.places("balances", "profiles", "transfers"):
+            shutil.rmtree(nodes.brokers[0].data / place)
+        nodes.start(0)
+        aged.lean_on(0)
+        check(aged, "the replicas have come back, lead and have been compacted")
+
+
 if __name__ == "__main__":
-    sys.exit(run_procedures("aged_journal", [all_killed, missing_journal, replaced_partitions], sys.argv[1], sys.argv[2:]))
+    sys.exit(run_procedures("aged_journal", [all_killed, missing_journal, replaced_partitions, removed_partitions], sys.argv[1],
+                            sys.argv[2:]))
