@@ -75,17 +75,17 @@ install: build
 
 unit: test-packages
 	@scripts/build.sh $(PRESET) $(JOBS) $(or $(PARTS:%=%_test),unit_tests)
-	@scripts/ctest_twice.sh build/$(PRESET) --parallel $(JOBS) -R "^unit/($$(echo '$(or $(strip $(PARTS)),.*)' | tr ' ' '|'))$$"
+	@scripts/ctest_twice.sh build/$(PRESET) --parallel $(JOBS) -R "^unit(_check)?/($$(echo '$(or $(strip $(PARTS)),.*)' | tr ' ' '|'))$$"
 
 test: test-packages
 	@scripts/build.sh $(PRESET) $(JOBS) quick_tests
 	@scripts/ctest_twice.sh build/$(PRESET) --label-regex '^quick$$' --parallel $(TEST_JOBS)
 
-# clang-tidy runs before the tests and not among them, because it takes all cores for minutes.
+# clang-tidy runs after the tests and not among them, because it takes all cores for minutes. Without the git history it is skipped.
 check: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS)
 	@scripts/with_test_tools.sh scripts/ctest_twice.sh build/$(PRESET) --label-exclude '^(quick|long)$$' --parallel $(TEST_JOBS)
+	@scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS) || { [ $$? = 77 ] && [ "$$CI" != true ]; }
 
 interop: check-packages
 	@scripts/install_packages.sh interop
@@ -107,9 +107,10 @@ bench: check-packages
 
 e2e: build
 	@scripts/install_packages.sh image e2e
-	@for family in $(IP_FAMILIES); do \
-	  CLUSTER_IP_FAMILY=$$family PYTHONPATH="$(CURDIR)/tests" tests/e2e/run.py $(if $(PARTS),--parts $(PARTS)) || exit; \
-	done
+	@status=0; for family in $(IP_FAMILIES); do \
+	  CLUSTER_IP_FAMILY=$$family PYTHONPATH="$(CURDIR)/tests" tests/e2e/run.py $(if $(PARTS),--parts $(PARTS)) || status=$$?; \
+	  [ $$status -le 1 ] || break; \
+	done; exit $$status
 
 reference: build
 	@scripts/install_packages.sh test check

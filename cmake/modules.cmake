@@ -70,9 +70,10 @@ function(millrace_binary name)
 endfunction()
 
 # millrace_unit_test(NAME FOLDERS folders… LINK …): the Catch2 program NAME_test from every *_test.cc below these folders of
-# tests/unit. It is linked with the modules of the same paths.
+# tests/unit. It is linked with the modules of the same paths. With CHECK_CASES, its cases with the tag [check] are in make check and
+# not in make test, because they have a deadline in real time or need a further program.
 function(millrace_unit_test module)
-  cmake_parse_arguments(ARG "" "" "FOLDERS;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "CHECK_CASES" "" "FOLDERS;LINK" ${ARGN})
   list(TRANSFORM ARG_FOLDERS REPLACE ".+" "${CMAKE_SOURCE_DIR}/tests/unit/\\0/*_test.cc" OUTPUT_VARIABLE patterns)
   list(TRANSFORM ARG_FOLDERS REPLACE "/" "_" OUTPUT_VARIABLE modules)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${patterns})
@@ -86,7 +87,12 @@ const char* const millrace::testing::kSourceDirectory = \"${CMAKE_SOURCE_DIR}\";
   target_compile_options(${module}_test PRIVATE -fPIC)
   millrace_precompiled(${module}_test precompiled_test)
   set_target_properties(${module}_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  add_test(NAME unit/${module} COMMAND ${module}_test)
+  if(ARG_CHECK_CASES AND MILLRACE_FLAVOUR STREQUAL "release")
+    add_test(NAME unit/${module} COMMAND ${module}_test "~[check]")
+    add_test(NAME unit_check/${module} COMMAND ${module}_test "[check]")
+  else()
+    add_test(NAME unit/${module} COMMAND ${module}_test)
+  endif()
   millrace_suite(quick unit/${module})
   if(NOT TARGET unit_tests)
     add_custom_target(unit_tests)

@@ -14,11 +14,11 @@ import sys
 import tempfile
 import unittest
 
-from kafka.record.util import calc_crc32c
 from kazoo.client import KazooClient
 
 from harness.cli_runs import BIN, PATIENCE, run
 from harness.free_port import free_port
+from harness.kafka_asker import crc32c
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Broker
 from harness.kafka_tls import Authority
@@ -290,7 +290,7 @@ class Administration(unittest.TestCase):
             size = int.from_bytes(segment.read(12)[8:], "big")
             checked = segment.read(size)[9:-2] + b"z\0"
             segment.seek(17)
-            segment.write(calc_crc32c(checked).to_bytes(4, "big") + checked)
+            segment.write(crc32c(checked).to_bytes(4, "big") + checked)
         with Background(*words) as tool:
             tool.expect("partition copies-0 has unmatched checksum at offset 0")
 

@@ -165,7 +165,7 @@ TEST_CASE_METHOD(AdminFixture,
     REQUIRE(call({.path = "/readyz"}).body == "ok\n");
 }
 
-TEST_CASE_METHOD(AdminFixture, "many half-sent requests do not keep a probe waiting") {
+TEST_CASE_METHOD(AdminFixture, "many half-sent requests do not keep a probe waiting", "[check]") {
     start();
     std::vector<OwnedDescriptor> slow;
     const SocketAddress address = *numeric_address(admin->local());
@@ -249,7 +249,7 @@ TEST_CASE("metrics are written in the text format, sorted by name") {
     REQUIRE(text.find("m_seconds_bucket{le=\"+Inf\"} 4\n") != std::string::npos);
 }
 
-TEST_CASE("the process tells its own figures, and promtool finds no fault") {
+TEST_CASE("the process tells its own figures, and promtool finds no fault", "[check]") {
     Metrics metrics("b");
     metrics.counter("m_requests_total", "Requests.", {{"api", "Fetch"}}).add();
     metrics

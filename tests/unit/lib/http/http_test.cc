@@ -164,7 +164,7 @@ TEST_CASE_METHOD(HttpFixture, "a header with a line end is not sent") {
     REQUIRE(call({.headers = {{"x", "a\nb"}}}).error().code == Errc::invalid_argument);
 }
 
-TEST_CASE_METHOD(HttpFixture, "a dropped responder answers 500, a late one 503") {
+TEST_CASE_METHOD(HttpFixture, "a dropped responder answers 500, a late one 503", "[check]") {
     std::vector<std::shared_ptr<HttpResponder>> held;
     serve(
         [&](const HttpRequest& request, const std::shared_ptr<HttpResponder>& responder) {
@@ -179,7 +179,8 @@ TEST_CASE_METHOD(HttpFixture, "a dropped responder answers 500, a late one 503")
 }
 
 TEST_CASE_METHOD(HttpFixture,
-                 "a half-sent request is ended after the read timeout, an idle connection closed") {
+                 "a half-sent request is ended after the read timeout, an idle connection closed",
+                 "[check]") {
     serve(echo, {.read_timeout = 30ms, .keep_alive = 30ms});
     REQUIRE(raw("GET / HT").starts_with("HTTP/1.1 408 "));
     REQUIRE(raw("GET / HTTP/1.1\r\nHost: x\r\n\r\n").ends_with("GET:"));
@@ -473,7 +474,8 @@ TEST_CASE_METHOD(HttpFixture, "the server may be destroyed by a handler") {
 }
 
 TEST_CASE_METHOD(HttpFixture,
-                 "a GET on a kept connection that the server has closed is tried again") {
+                 "a GET on a kept connection that the server has closed is tried again",
+                 "[check]") {
     serve(echo, {.keep_alive = 1ms});
     for (int i = 0; i < 3; ++i) {
         REQUIRE(call({})->body == "GET:");
@@ -499,7 +501,7 @@ TEST_CASE_METHOD(HttpFixture, "the client names what went wrong") {
     REQUIRE(call({}).error().code == Errc::connection_lost);
 }
 
-TEST_CASE_METHOD(HttpFixture, "a server that is silent makes a request time out") {
+TEST_CASE_METHOD(HttpFixture, "a server that is silent makes a request time out", "[check]") {
     std::shared_ptr<HttpResponder> held;
     serve([&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
         held = responder;
@@ -510,7 +512,7 @@ TEST_CASE_METHOD(HttpFixture, "a server that is silent makes a request time out"
     REQUIRE(call({}).error().code == Errc::timed_out);
 }
 
-TEST_CASE_METHOD(HttpFixture, "destroying the client ends what is under way at once") {
+TEST_CASE_METHOD(HttpFixture, "destroying the client ends what is under way at once", "[check]") {
     std::vector<std::shared_ptr<HttpResponder>> held;
     serve([&](const HttpRequest&, const std::shared_ptr<HttpResponder>& responder) {
         held.push_back(responder);

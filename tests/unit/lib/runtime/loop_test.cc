@@ -114,7 +114,7 @@ TEST_CASE("a posted task may run turns itself, and every task runs once") {
     REQUIRE(seen == std::vector{1, 2, 3});
 }
 
-TEST_CASE("a post from another thread ends a wait") {
+TEST_CASE("a post from another thread ends a wait", "[check]") {
     EpollLoop loop;
     std::atomic<bool> waiting = false;
     bool ran = false;

@@ -193,7 +193,7 @@ TEST_CASE_METHOD(Link, "plain text is refused, except on a unified port") {
     REQUIRE(session_of(*server.stream) != nullptr);
 }
 
-TEST_CASE_METHOD(Link, "half a ClientHello ends with the time-out") {
+TEST_CASE_METHOD(Link, "half a ClientHello ends with the time-out", "[check]") {
     serve(pki.settings("server"), {.handshake_timeout = 50ms});
     REQUIRE(connect(plain));
     if (client.stream) {
