@@ -26,7 +26,7 @@ def read_all(site):
                                   "settings": site.settings("tiered", 1), "users": [user["user"] for user in users]}))
 
 
-def record(rig, number):
+def record(rig, target):
     store = Directory(rig.folder / "bucket")
     origin, backups = backed_up(rig, store)
     tiered, plain = origin.create("tiered", settings=TIERED | KEPT), origin.create("plain", settings=KEPT)
@@ -55,7 +55,7 @@ def record(rig, number):
         member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
         return member
 
-    with tarfile.open(HERE / f"backups/{number}.tar.xz", "w:xz") as archive:
+    with tarfile.open(target, "x:xz") as archive:
         for name, path in (("expected.json", rig.folder / "expected.json"), ("bucket", store.folder), ("broker", site.brokers[0].data),
                            ("coordinator", site.coordinator.folder / "data")):
             archive.add(path, name, filter=without_owner)
@@ -81,7 +81,7 @@ def check(rig, archive):
 
 def stored_backups(rig):
     if sys.argv[2:3] == ["--record"]:
-        record(rig, int(sys.argv[3]))
+        record(rig, HERE / f"backups/{int(sys.argv[3])}.tar.xz")
     for archive in sorted(HERE.glob("backups/*.tar.xz")):
         check(rig, archive)
 

@@ -369,8 +369,8 @@ def without_owner(member):
     return member
 
 
-def record(binaries, number, scratch):
-    with tarfile.open(HERE / f"formats/{number}.tar.xz", "w:xz") as archive:
+def record(binaries, number, scratch, target):
+    with tarfile.open(target, "x:xz") as archive:
         for state in STATES:
             with Servers(binaries, scratch / state, number, FEATURES if number >= 4 else ()) as servers:
                 fill_tree(servers)
@@ -422,19 +422,23 @@ def check(checks, binaries, number, root):
             checks.equal(f"{what}: a sequence goes on", tree.create("/app/queue/item-", sequence=True), "/app/queue/item-0000000150")
 
 
+def open_archive(checks, binaries, archive, folder):
+    """The name of the archive begins with its stored format."""
+    shutil.unpack_archive(archive, folder)
+    for state in STATES:
+        check(checks, binaries, int(archive.name.partition(".")[0]), folder / state)
+
+
 def main():
     binaries = pathlib.Path(sys.argv[1]).resolve()
     checks = Checks("stored_formats")
     with tempfile.TemporaryDirectory() as name:
         scratch = pathlib.Path(name)
         if sys.argv[2:3] == ["--record"]:
-            record(binaries, int(sys.argv[3]), scratch)
+            record(binaries, int(sys.argv[3]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
             return 0
         for archive in sorted(HERE.glob("formats/*.tar.xz")):
-            number = archive.name.partition(".")[0]
-            shutil.unpack_archive(archive, scratch / number)
-            for state in STATES:
-                check(checks, binaries, int(number), scratch / number / state)
+            open_archive(checks, binaries, archive, scratch / archive.name)
     return checks.exit_code()
 
 
