@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Every name that an earlier release offered is still offered.
+"""Every name that an earlier release offered is still offered, and every name that is offered is in the list.
 
 Usage: offered.py BIN_DIRECTORY                      compares with offered.txt
        offered.py BIN_DIRECTORY --record CHECKOUT    adds what these programs and the chart of that checkout offer to offered.txt
 
 The names are those of tools, options, settings, routes, metrics, alerts, chart values and resource fields. They are read from the
-programs' help, from running servers, and from the chart.
+programs' help, from running servers, from the chart, and from docs/reference, which the test docs/reference keeps complete.
 """
 import json
 import pathlib
@@ -18,6 +18,7 @@ import urllib.request
 
 import yaml
 
+from harness.cluster_life import is_ready
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
 from harness.waiting import holds_within
@@ -27,9 +28,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 LIST = HERE / "offered.txt"
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w.-]*\w")
 # A server has no list of its routes, so each of these is tried.
-ROUTES = ["/livez", "/readyz", "/metrics", "/version", "/v1/status", "/v1/restart-risk", "/v1/quorum", "/v1/handoff", "/v1/backup",
-          "/commands",
-          "/commands/config"]
+ROUTES = ["/commands", "/commands/config",
+          *re.findall(r"(?m)^\| `[A-Z]+ (/\S*)`", (HERE.parents[1] / "docs/reference/admin-api.md").read_text())]
 
 
 def output_of(*command):
@@ -100,11 +100,15 @@ def of_operator(binaries, checkout, scratch):
     port = free_port()
     command = [binaries / "millrace-operator", "--admin", f"127.0.0.1:{port}", "--local", scratch / "operator",
                "--apply", checkout / "examples/quickstart.yaml"]
-    wait = ["kubectl", "--kubeconfig", scratch / "operator/kubeconfig", "wait", "--for=condition=Ready", "kafkacluster/demo",
-            "kafkatopic/demo", "--timeout=30s"]
+
+    def is_quickstart_ready():
+        api_port = re.findall(r"http://\S+:(\d+)", (scratch / "operator/kubeconfig").read_text())[0]
+        return all(is_ready(json.loads(page(api_port, f"/apis/millrace.dev/v1alpha1/namespaces/default/{kind}/demo") or "{}"))
+                   for kind in ("kafkaclusters", "kafkatopics"))
+
     with subprocess.Popen(command, stderr=subprocess.DEVNULL) as operator:
         try:
-            assert holds_within(lambda: subprocess.run(wait, capture_output=True).returncode == 0, 30), "the quickstart is not ready"
+            assert holds_within(is_quickstart_ready, 30, 0.1, ignore=(FileNotFoundError, IndexError)), "the quickstart is not ready"
             yield from of_admin_port("operator", port)
         finally:
             operator.terminate()
@@ -134,24 +138,41 @@ def of_chart(chart):
         yield from (f"alert {name}" for name in re.findall(r"alert: (\w+)", rules.read_text()))
 
 
+def of_reference(checkout):
+    """The reference also has the metrics that appear only with a feature or after an event."""
+    text = (checkout / "docs/reference/metrics.md").read_text()
+    for server, rows in re.findall(r"(?s)<!-- generated: (\w+) -->(.*?)<!-- end generated -->", text):
+        yield from (f"documented-metric {server} {name}" for name in re.findall(r"(?m)^\| `(\w+)`", rows))
+
+
+def is_listed(line, promised):
+    """Some metrics are served only in a slow run. It is enough that the list has them from the reference."""
+    return not promised.isdisjoint({line, f"documented-{line}", "documented-" + re.sub(r"_(sum|count|bucket)$", "", line)})
+
+
 def offered(binaries, checkout):
     with tempfile.TemporaryDirectory() as name:
         scratch = pathlib.Path(name)
         return {*of_programs(binaries), *of_servers(binaries, scratch), *of_operator(binaries, checkout, scratch),
-                *of_chart(checkout / "charts/millrace")}
+                *of_chart(checkout / "charts/millrace"), *of_reference(checkout)}
 
 
 def main():
     binaries = pathlib.Path(sys.argv[1]).resolve()
     promised = set(LIST.read_text().splitlines())
     if sys.argv[2:3] == ["--record"]:
-        LIST.write_text("".join(f"{line}\n" for line in sorted(promised | offered(binaries, pathlib.Path(sys.argv[3]).resolve()))))
+        added = {line for line in offered(binaries, pathlib.Path(sys.argv[3]).resolve()) if not is_listed(line, promised)}
+        LIST.write_text("".join(f"{line}\n" for line in sorted(promised | added)))
         return 0
     checks = Checks("offered")
-    missing = sorted(promised - offered(binaries, HERE.parents[1]))
+    found = offered(binaries, HERE.parents[1])
+    missing = sorted(promised - found)
     for kind in sorted({line.split()[0] for line in promised}):
         gone = [line for line in missing if line.split()[0] == kind]
         checks.check(f"every {kind} is still offered", not gone, "\n  ".join(["", *gone]))
+    unlisted = sorted(line for line in found if not is_listed(line, promised))
+    checks.check("offered.txt has every name that is offered", not unlisted,
+                 "\n  ".join(["raise the version in CMakeLists.txt and run 'make version', which adds these:", *unlisted]))
     return checks.exit_code()
 
 
