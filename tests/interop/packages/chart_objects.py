@@ -232,7 +232,8 @@ def main():
     for path in (*ROOT.glob("examples/**/*.yaml"), *ROOT.glob("manifests/*.yaml")):
         objects = read(path.read_text())
         schemas.check(path, render(find_helm(), {"crds.install": False} | objects[0]) if path.parent.name == "helm" else objects)
-    schemas.check("a page", [one for page in (CHART / "README.md", *ROOT.glob("docs/**/*.md")) for one in resources_of(page)])
+    pages = (ROOT / "README.md", CHART / "README.md", *ROOT.glob("docs/**/*.md"))
+    schemas.check("a page", [one for page in pages for one in resources_of(page)])
     print(f"{len(CASES)} values, {len(schemas.valid)} different objects: all valid")
     return 0
 

@@ -208,7 +208,7 @@ def check_pages(name, port, checks):
     checks.equal(f"{name}: /readyz", page(port, "/readyz"), (200, "ok\n"))
     status, text = page(port, "/version")
     version = json.loads(text) if status == 200 else {}
-    checks.check(f"{name}: /version names version, revision and stored format", version.get("name") == name and version.get("version") and
+    checks.check(f"{name}: /version names version and revision", version.get("name") == name and version.get("version") and
                  version.get("revision"), text)
     status, text = page(port, "/metrics")
     checks.check(f"{name}: /metrics is Prometheus text", status == 200 and "# TYPE " in text and "process_" in text, text[:300])
