@@ -28,7 +28,11 @@ mv "$home/README.md" "$root/usr/share/doc/millrace/"
 cp packaging/deb/*.service "$root/usr/lib/systemd/system/"
 (cd "$root" && find etc -type f -printf '/%p\n' | sort) >"$root/DEBIAN/conffiles"
 install -m 755 packaging/deb/{postinst,prerm,postrm} "$root/DEBIAN/"
-sed "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@SIZE@/$(du -sk "$root" | cut -f1)/" packaging/deb/control >"$root/DEBIAN/control"
+# The programs and the bundled libraries need a C library that is as new as the one that they were built with.
+# shellcheck disable=SC2016
+libc=$(target_dpkg -W -f '${source:Upstream-Version}' "libc6:$arch")
+sed "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@LIBC@/$libc/; s/@SIZE@/$(du -sk "$root" | cut -f1)/" \
+  packaging/deb/control >"$root/DEBIAN/control"
 mkdir -p "$output"
 dpkg-deb --root-owner-group --build -Zzstd "$root" "$package" >/dev/null
 echo "$package ($(du -h "$package" | cut -f1))"

@@ -12,6 +12,6 @@ trap 'rm -rf "$work"' EXIT
 scripts/tree.sh "$bin" "$work/$name"
 mkdir -p "$output"
 # The same programs give the same archive.
-tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@"$(git log -1 --format=%ct 2>/dev/null || echo 0)" -c "$name" |
-  gzip -n >"$output/$name.tar.gz"
+committed=$(git --git-dir=.git log -1 --format=%ct 2>/dev/null || stat -c %Y CMakeLists.txt)
+tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@"$committed" -c "$name" | gzip -n >"$output/$name.tar.gz"
 echo "$output/$name.tar.gz ($(du -h "$output/$name.tar.gz" | cut -f1))"
