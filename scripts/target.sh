@@ -22,9 +22,10 @@ on_target() {
 }
 
 # libraries_of FILE… prints the shared libraries that the files load, by their paths on the target. It fails if one is missing.
+# A preloaded library, such as that of fakeroot, is not one of them.
 libraries_of() {
   local file
-  for file; do on_target "$sysroot$target_loader" --list "$(realpath "$file")" || exit; done |
+  for file; do LD_PRELOAD='' on_target "$sysroot$target_loader" --list "$(realpath "$file")" || exit; done |
     awk -v prefix="$sysroot" '{ path = $1 ~ /^\// ? $1 : $3 }
       path ~ /^\// { print index(path, prefix) == 1 ? substr(path, length(prefix) + 1) : path }' | sort -u
 }
