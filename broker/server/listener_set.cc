@@ -74,12 +74,13 @@ Status ListenerSet::prepare() {
     return excuse_if_stored(config(), load_logins());
 }
 
-void ListenerSet::when_certified(std::function<void()> then, const std::string& logged) {
+void ListenerSet::when_certified(std::function<void()> then) {
     constexpr Duration kLookEvery = 500ms;
     const std::string awaited = [this] {
         const auto exemption = allow_reading_security_files();
         return ListenerTls::awaited_certificate(x_runtime.files, config(), x_listeners);
     }();
+    const std::string logged = std::exchange(x_awaited_certificate, awaited);
     if (awaited.empty()) {
         then();
         return;
@@ -88,8 +89,14 @@ void ListenerSet::when_certified(std::function<void()> then, const std::string& 
         log_info("tls", "{}; the broker registers once the key store has one that does", awaited);
     }
     x_certificate_timer = x_runtime.loop.run_after(
-        kLookEvery,
-        x_life.guard([this, then = std::move(then), awaited] { when_certified(then, awaited); }));
+        kLookEvery, x_life.guard([this, then = std::move(then)] { when_certified(then); }));
+}
+
+Status ListenerSet::certified() const {
+    if (!x_awaited_certificate.empty()) {
+        return fail(Errc::busy, x_awaited_certificate);
+    }
+    return {};
 }
 
 Status ListenerSet::bind_stored(const controller::ConfigMap& stored, const std::string& path) {

@@ -24,8 +24,10 @@ class ListenerSet {
     // Binds the listeners of the file. Errors: those of Acceptor::bind.
     Status bind() { return open(x_listeners); }
     // Calls `then` once no listener waits for a certificate that names its advertised host, which
-    // is usually at once. It is not called after stop(). `logged` is the wait that the log has.
-    void when_certified(std::function<void()> then, const std::string& logged = "");
+    // is usually at once. It is not called after stop().
+    void when_certified(std::function<void()> then);
+    // Errors: busy, with what when_certified() waits for.
+    Status certified() const;
     // Binds the listeners of `stored`, the broker's settings in the znode `path`, if they differ
     // from those of the file. Errors: those of Acceptor::bind.
     Status bind_stored(const controller::ConfigMap& stored, const std::string& path);
@@ -74,6 +76,7 @@ class ListenerSet {
     std::shared_ptr<PeerLogin> x_peer_login = std::make_shared<PeerLogin>();
     kafka::ClientOptions x_peer_client;
     std::unique_ptr<Acceptor> x_acceptor;
+    std::string x_awaited_certificate;
     runtime::TimerId x_certificate_timer = runtime::TimerId::none;
     runtime::Life x_life;
 };

@@ -80,6 +80,7 @@ Status Node::ready() const {
     if (x_stopping) {
         return fail(Errc::shutting_down, "the broker is stopping");
     }
+    TRY(x_listeners.certified());
     if (broker_id() < 0 || x_services == nullptr) {
         return fail(Errc::busy, "not registered with the coordinators yet");
     }
@@ -534,8 +535,7 @@ void Node::stop() {
     }
     x_stopping = true;
     log_info("broker", "stopping");
-    const BrokerState before = x_state;
-    x_state = BrokerState::pending_shutdown;
+    const BrokerState before = std::exchange(x_state, BrokerState::pending_shutdown);
     x_session.stop();
     x_deleted_topics.stop();
     // A broker that no controller has contacted yet leads no partitions.

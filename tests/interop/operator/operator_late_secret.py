@@ -5,6 +5,8 @@ served certificates name it. The test gives the load balancers their names, as a
 Usage: operator_late_secret.py OPERATOR
 """
 import base64
+import contextlib
+import http.client
 import json
 import os
 import signal
@@ -50,6 +52,13 @@ class LateSecret:
     def registered(self):
         address = self.cluster.get("pod", PROMPT)["status"]["podIP"]
         return {broker["id"] for broker in json.loads(self.cluster.kcat("-L", "-J", bootstrap=f"{address}:9092"))["brokers"]}
+
+    def readiness(self):
+        address = self.cluster.get("pod", LATE)["status"]["podIP"]
+        with contextlib.suppress(ConnectionError), contextlib.closing(http.client.HTTPConnection(address, 9404, READY_SECONDS)) as admin:
+            admin.request("GET", "/readyz")
+            return admin.getresponse().read().decode()
+        return ""
 
     def restart_container(self):
         """Returns the exit status of the former process."""
@@ -107,7 +116,7 @@ class LateSecret:
         self.restart_container()
         wait("the broker says what it waits for", lambda: "LB does not name moved.test" in self.cluster.kubectl("logs", LATE).stdout)
         assert self.restart_container() == 0, "a waiting broker did not stop in order"
-        wait("it waits again", lambda: "does not name moved.test" in self.cluster.kubectl("logs", LATE).stdout)
+        wait("/readyz names the cause", lambda: "LB does not name moved.test" in self.readiness())
         assert self.registered() == {0} and not is_ready(self.cluster.get("pod", LATE))
         self.cluster.patch("kcl", "demo", {"spec": {"paused": None}})
         wait("the broker is advertised", lambda: self.registered() == {0, 1})
