@@ -36,7 +36,7 @@ class Turn:
 
 
 class Journal:
-    """For a with statement, at whose end the changes are appended to build/e2e/transcript.txt."""
+    """For a with statement, at whose end the changes are appended to the run's transcript.txt."""
 
     def __init__(self, space, title):
         self.space = space

@@ -3,11 +3,13 @@ import contextlib
 import re
 import threading
 
+from walk import INSTALL
+
 # What a step makes the operator warn of. A pattern holds from its step on, because a warning may come after the step has ended. So it
 # has to name the step's namespace or object.
 EXPLAINED = {
 }
-WARNING = re.compile(r'\{"time":"[^"]*","level":"(warning|error)".*')
+ENTRY = re.compile(r'\{"time":"[^"]*","level":"(\w+)".*')
 
 
 class OperatorLog:
@@ -56,5 +58,8 @@ class OperatorLog:
         lines = self.new_lines()
         with self.copy.open("a", encoding="utf-8") as copy:
             copy.writelines(f"{step} {line}\n" for line in lines)
-        warnings = [found.group() for found in map(WARNING.search, lines) if found]
+        entries = [found for found in map(ENTRY.search, lines) if found]
+        if step == INSTALL and not entries:
+            return [f"(no line in the known format was found below {self.directory}, so warnings would go unnoticed)"]
+        warnings = [entry.group() for entry in entries if entry.group(1) not in ("debug", "info")]
         return [line for line in warnings if not any(re.search(pattern, line) for pattern in self.patterns)]

@@ -12,7 +12,7 @@ from cluster.admin_api import AdminApi
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CLUSTER = ROOT / "tests" / "e2e" / "cluster"
 PROGRAMS = ROOT / "build" / "release" / "bin"
-KEPT = ROOT / "build" / "e2e"
+KEPT = ROOT / "build" / "e2e" / (os.environ.get("CLUSTER_IP_FAMILY") or "IPv4")
 NODES = 4  # one in each of three zones, and a second one in the first zone
 # The same programs under two names: to the operator the second one is a new image.
 REPOSITORY, TAG, NEXT_TAG = "millrace", "e2e", "e2e-next"

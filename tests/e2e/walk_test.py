@@ -78,6 +78,10 @@ class WalkTest(unittest.TestCase):
             path.unlink()
             self.assertEqual(log.warnings_after("a/2"), [broke])
 
+    def test_an_installed_operator_must_have_a_log(self):
+        with OperatorLog(self.folder, self.folder / "copy") as log:
+            self.assertIn("no line in the known format", log.warnings_after(INSTALL)[0])
+
     def test_the_steps_that_are_named_elsewhere_exist(self):
         self.assertLessEqual({INSTALL, UNINSTALL, *EXPLAINED}, set(run_py("--list").stdout.split()))
 
