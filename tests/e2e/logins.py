@@ -106,8 +106,9 @@ class Logins:
         machines = {name_of(node) for node in testbed.api.ask("GET", "/api/v1/nodes")["items"]}
         free = min(machines - {pod["spec"]["nodeName"] for pod in self.space.pods("broker").values()})
         testbed.kubectl("cordon", *machines)
-        self.space.kubectl("delete", "pod", name)
-        eventually(lambda: self.space.get("pod", name), PATIENCE, 0.1, what="the next pod exists")
+        self.space.kubectl("delete", "pod", name, "--wait=false")
+        eventually(lambda: (pod := self.space.get("pod", name)) and "nodeName" not in pod["spec"], PATIENCE, 0.1,
+                   what="the next pod exists")
         self.space.patch("kcl", CLUSTER, {"spec": {"paused": True}})
         eventually(lambda: condition_of(self.space.get("kcl", CLUSTER), "Paused"), PATIENCE, 0.1, what="the cluster is paused")
         testbed.kubectl("uncordon", free)

@@ -105,8 +105,9 @@ class LateSecret:
         self.give_name(f"{LATE}-lb", "moved.test")
         wait("the certificate has the next address", lambda: self.is_certified(LATE, "moved.test"))
         assert self.is_certified(LATE, f"{LATE}-lb.test")
-        self.cluster.kubectl("delete", "pod", LATE)
-        wait("the next pod serves", lambda: (pod := self.cluster.get("pod", LATE)) and is_ready(pod))
+        former = self.cluster.get("pod", LATE)["metadata"]["uid"]
+        self.cluster.kubectl("delete", "pod", LATE, "--wait=false")
+        wait("the next pod serves", lambda: (pod := self.cluster.get("pod", LATE)) and pod["metadata"]["uid"] != former and is_ready(pod))
 
     def advertised_address(self):
         """The broker starts with the Secret that it had before its address changed."""
