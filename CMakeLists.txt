@@ -12,6 +12,7 @@ option(MILLRACE_TESTS "Build the tests too; they need the packages of section [t
 millrace_precompiled_owner(precompiled_code cmake/precompiled.h)
 millrace_precompiled_owner(precompiled_json cmake/precompiled_json.h)
 millrace_precompiled_owner(precompiled_protocols cmake/precompiled_protocols.h AFTER lib_kafka_schemas lib_zk_schemas)
+millrace_precompiled_owner(precompiled_handlers cmake/precompiled_handlers.h AFTER lib_kafka_schemas lib_zk_schemas)
 set(MILLRACE_PRECOMPILED precompiled_code)
 
 # Lowest layer first: a module may link only what stands above it in this list.

@@ -1,3 +1,4 @@
+set(MILLRACE_PRECOMPILED precompiled_handlers)
 millrace_module(
   LAYERS call records groups admin dispatch BY_LAYER
   LINK lib_base lib_java lib_runtime lib_metrics lib_sasl lib_kafka lib_kafka_client broker_log

@@ -3,6 +3,7 @@ foreach(script version offered stored_formats stored_backups)
   set_tests_properties(promises/${script} PROPERTIES TIMEOUT 120)
   millrace_suite(quick promises/${script})
 endforeach()
+set_tests_properties(promises/stored_formats PROPERTIES COST 100)  # so that it does not start last
 add_test(NAME promises/aged_data COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/aged_data.py $<TARGET_FILE_DIR:millrace>)
 set_tests_properties(promises/aged_data PROPERTIES TIMEOUT 300)
 millrace_suite(interop:aged promises/aged_data)
