@@ -177,6 +177,7 @@ ClusterInput with_tls_listener(const std::string& type) {
     input.pods[0].host_ip = "192.0.2.7";
     input.pods[1].host_ip = "fd00::8";
     for (BrokerReport& report : input.reports) {
+        report.knows_admin_tls = true;
         report.served_names.emplace().insert("192.0.2.7");
     }
     return input;
