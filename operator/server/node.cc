@@ -282,7 +282,14 @@ void Node::take_end(const std::string& text, Instant started, const PassEnd& end
             queue.add_at(text, x_runtime.loop.now() + end.again);
         }
     } else {
-        log_warning("operator", "{}: {}; it is tried again", text, end.status.error().message);
+        // A conflict only means that the cache was behind, unless it keeps coming.
+        constexpr std::uint32_t kUsualConflicts = 3;
+        const Error& error = end.status.error();
+        if (error.code == Errc::conflict && queue.failures(text) < kUsualConflicts) {
+            log_info("operator", "{}: {}; it is tried again", text, error.message);
+        } else {
+            log_warning("operator", "{}: {}; it is tried again", text, error.message);
+        }
         queue.failed(text, x_runtime.loop.now());
     }
     pump_soon();
