@@ -238,7 +238,11 @@ std::string ListenerTls::awaited_certificate(runtime::FileSystem& files, const C
             continue;
         }
         const Result<SharedContext> context = load_context(files, config, role);
-        if (context && !is_certified(**context, advertised->host)) {
+        if (!context) {
+            return fmt::format("listener {} has no certificate that names {}: {}", role.name,
+                               advertised->host, context.error().message);
+        }
+        if (!is_certified(**context, advertised->host)) {
             return fmt::format("the certificate of listener {} does not name {}", role.name,
                                advertised->host);
         }

@@ -21,8 +21,8 @@ class ListenerTls {
     static Status check(runtime::FileSystem& files, const Config& config,
                         const Listeners& listeners);
 
-    // What a listener with millrace.ssl.await.certificate waits for; empty if none waits. Stores
-    // that cannot be read are left to load().
+    // What a listener with millrace.ssl.await.certificate waits for; empty if none waits. It also
+    // waits for a store that cannot be read, because the file may be half written.
     static std::string awaited_certificate(runtime::FileSystem& files, const Config& config,
                                            const Listeners& listeners);
 

@@ -250,6 +250,24 @@ def with_java(cluster, authority, checks, program, jars):
         checks.check("the other kind decrypts its password", serial_at(ports[broker.id], context) != first)
 
 
+def awaited_certificate(cluster, authority, checks):
+    """The right certificate replaces a wrong one in place, so the key store is unreadable in between."""
+    store, right = authority.issue("late", names="DNS:elsewhere.test"), (authority.folder / "broker.pem").read_bytes()
+    broker = Broker([cluster.binaries / "millrace-broker"], cluster.folder / "late", f"{cluster.zookeeper.address}/late", 0,
+                    [*authority.properties(store), "millrace.ssl.await.certificate=true"])
+    port = add_listeners(broker, SSL="SSL")["SSL"]
+    broker.spawn()
+    try:
+        for reason, following in ("SSL does not name 127.0.0.1", right[:400]), ("SSL has no certificate", right):
+            waits = holds_within(lambda reason=reason: reason in broker.log_text())
+            checks.check(f"the broker waits: {reason}", waits and "registered as" not in broker.log_text(), broker.log_text())
+            store.write_bytes(following)
+        broker.wait_ready()
+        checks.check("it serves the right certificate", is_served(port, authority.client()))
+    finally:
+        broker.stop()
+
+
 def main(binaries, program, mode=None):
     require("kcat", "keytool")
     jars = kafka_jars() if mode else ""
@@ -265,6 +283,7 @@ def main(binaries, program, mode=None):
         else:
             lone_brokers(cluster, authority, checks)
             jceks(cluster, authority, checks)
+            awaited_certificate(cluster, authority, checks)
             among_brokers(cluster, authority, checks, program)
     return checks.exit_code()
 
