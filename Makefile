@@ -14,7 +14,8 @@ IP_FAMILIES ?= IPv4 IPv6
 BIN     = build/$(PRESET)/bin
 # Most tests wait for timers more than they compute, so two share a core. More than eight would compete for the disk.
 TEST_JOBS ?= $(shell echo $$(($(JOBS) < 4 ? 2 * $(JOBS) : 8)))
-RESUMING = $(if $(filter-out 0,$(RESUME)),--resume)
+RESUMING = $(if $(filter 1,$(RESUME)),--resume)
+$(if $(filter-out 0 1,$(RESUME)),$(error RESUME is $(RESUME); it must be 0 or 1))
 
 ifneq ($(filter interop,$(MAKECMDGOALS)),)
 SUBJECTS := $(shell sed -n 's/^\([a-z][a-z]*\) .*/\1/p' tests/interop/parts.txt)
@@ -27,7 +28,7 @@ endif
 .NOTPARALLEL:
 
 help:
-	@echo "The times are for two cores, after the compilation."
+	@echo "The times are estimates for two cores, after the compilation."
 	@echo "make run      build, start the quickstart on this machine, send messages through it"
 	@echo "make test     the unit tests, the simulator, the two promises, and a short walk through each feature (5 min)"
 	@echo "make unit     only the unit tests, or some of them: PARTS=broker_api"
