@@ -23,6 +23,7 @@ NAMES = Names("events-zoo", "events", "zone", "orders")  # The names of all pool
 APPLIED = ("cens", "kcl", "bpl", "ktp")
 MADE = ("cnode", "configmaps", "services", "poddisruptionbudgets", "networkpolicies", "pvc", "pods")
 OPERATOR = "millrace-operator"  # as a field manager
+KNOWN_TO = "millrace.dev/known-to"
 # The operator's key. The settings of coordinators hold a digest of it, so it has to be the same whenever they are put back.
 KEY = "0" * 64
 
@@ -139,6 +140,11 @@ class PreviousRelease:
         for owner in (owner for thing in things for owner in thing["metadata"].get("ownerReferences", [])):
             owner["uid"] = uids[owner["kind"], owner["name"]]
         self.put(things)
+        # A claim that names other UIDs than its cluster's and its own counts as restored.
+        for claim in (thing for thing in things if KNOWN_TO in thing["metadata"].get("annotations", {})):
+            own = self.space.get("pvc", name_of(claim))["metadata"]["uid"]
+            claim["metadata"]["annotations"][KNOWN_TO] = f"{uids['KafkaCluster', NAMES.cluster]}/{own}"
+            self.put([claim])
         self.put([thing for thing in things if "status" in thing], "--subresource=status")
         self.space.open_toolbox()
         eventually(lambda: all(map(is_ready, self.space.pods().values())), PATIENCE, 0.1, what="every pod serves")
