@@ -8,6 +8,15 @@ from walk import INSTALL
 # What a step makes the operator warn of. A pattern holds from its step on, because a warning may come after the step has ended. So it
 # has to name the step's namespace or object.
 EXPLAINED = {
+    # The step corrects the directory with which the operator has marked the claim.
+    "from-zookeeper/take-over": ["from-zookeeper/data-zk-zookeeper-0: taking back fields.*millrace.dev/directory"],
+    # Restored objects have the names of their former namespace.
+    "volume-backup/page": [r"Secret copy/\S+: taking back fields.*kubectl-create"],
+    "volume-backup/as-velero": [r"(Secret|ConfigMap) mapped/\S+: taking back fields.*kubectl-create"],
+    # These namespaces are deleted with their resources in them.
+    "teams/withdraw": ["in namespace checkout because it is being terminated"],
+    "restore/namespace-deleted": ["in namespace lost because it is being terminated"],
+    "gitops/default-status": ["topic/gitops/bad: Invalid value soon"],
 }
 ENTRY = re.compile(r'\{"time":"[^"]*","level":"(\w+)".*')
 
