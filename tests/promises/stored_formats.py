@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Data directories that earlier releases wrote open whole, and take new writes.
 
-Usage: stored_formats.py BIN_DIRECTORY               checks every archive in formats/
+Usage: stored_formats.py BIN_DIRECTORY [ARCHIVE…]    checks these archives, or all in formats/
        stored_formats.py BIN_DIRECTORY --record N    writes formats/N.tar.xz with the programs of stored format N
 
 An archive has the data of one coordinator and one broker twice: after kill -9 and after a clean stop. Beside them is expected.json,
@@ -437,7 +437,7 @@ def main():
         if sys.argv[2:3] == ["--record"]:
             record(binaries, int(sys.argv[3]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
             return 0
-        for archive in sorted(HERE.glob("formats/*.tar.xz")):
+        for archive in map(pathlib.Path, sys.argv[2:] or sorted(HERE.glob("formats/*.tar.xz"))):
             open_archive(checks, binaries, archive, scratch / archive.name)
     return checks.exit_code()
 
