@@ -80,9 +80,12 @@ int verify_chain(X509_STORE_CTX* verification, void* /*unused*/) {
                                                          : X509_PURPOSE_SSL_SERVER)) {
         X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(verification), X509_PURPOSE_ANY);
     }
-    // As its own anchor it is still checked for dates, usage, key and host. No revocation list fits it, so with any it is refused.
+    // As its own anchor it is still checked for dates, usage, key and host. OpenSSL 3.5 does not check an anchor for revocation, so
+    // with revocation lists it does not become one.
+    const bool has_lists = (X509_VERIFY_PARAM_get_flags(X509_STORE_CTX_get0_param(verification)) &
+                            X509_V_FLAG_CRL_CHECK) != 0;
     Owned<STACK_OF(X509), free_stack> anchors;
-    if (is_of_trusted_namesake(verification, peer)) {
+    if (!has_lists && is_of_trusted_namesake(verification, peer)) {
         anchors.reset(sk_X509_new_null());
         sk_X509_push(anchors.get(), peer);
         X509_STORE_CTX_set0_trusted_stack(verification, anchors.get());

@@ -152,6 +152,14 @@ void set_strength(SSL_CTX* native) {
         });
 }
 
+// OpenSSL 3.0 refuses to show such a certificate, but 3.5 leaves that to the peer.
+bool has_md5_signature(const KeyEntry& entry) {
+    return std::ranges::any_of(entry.chain, [](const auto& certificate) {
+        return X509_get_signature_nid(certificate.get()) == NID_md5WithRSAEncryption &&
+               X509_self_signed(certificate.get(), 0) != 1;
+    });
+}
+
 void set_rules(SSL_CTX* native) {
     set_strength(native);
     SSL_CTX_set_options(
@@ -289,12 +297,16 @@ Status OpensslContext::use_key_store(BytesView content) {
     }
     // OpenSSL holds one key of each algorithm: the one set last, which is to be the first of the store.
     for (std::size_t i = x_keys.size(); i-- > 0;) {
-        if (SSL_CTX_use_cert_and_key(native(), x_keys[i].chain.front().get(), x_keys[i].key.get(),
+        const bool is_weak = has_md5_signature(x_keys[i]);
+        if (is_weak ||
+            SSL_CTX_use_cert_and_key(native(), x_keys[i].chain.front().get(), x_keys[i].key.get(),
                                      issuers_of(x_keys[i]).get(), 1) != 1) {
             return fail(Errc::invalid_argument,
                         fmt::format("the certificate of '{}' cannot be used: {}; have it issued "
                                     "again, with SHA-256 and a key of 2048 bits",
-                                    x_certificates[i].subject, take_openssl_error()));
+                                    x_certificates[i].subject,
+                                    is_weak ? "its chain is signed with MD5, which is too weak"
+                                            : take_openssl_error()));
         }
     }
     if (x_keys.size() > 1) {

@@ -26,9 +26,12 @@ class Authority:
             raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
 
     def issue(self, name, subject=None, names=NAMES, days=2, digest="sha256"):
+        validity = f"-days {days}"
+        if days < 0 and ssl.OPENSSL_VERSION_INFO >= (3, 4):  # It refuses an end before the start.
+            validity = "-not_before 20200101000000Z -not_after 20200102000000Z"
         self.run(f"openssl req -new -utf8 -newkey {self.key} -nodes -subj '{subject or '/CN=' + name}' -addext subjectAltName={names} "
                  f"-keyout {name}.key -out {name}.csr && "
-                 f"openssl x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key -days {days} -{digest} -copy_extensions copy -out {name}.crt && "
+                 f"openssl x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key {validity} -{digest} -copy_extensions copy -out {name}.crt && "
                  f"cat {name}.key {name}.crt >{name}.pem")
         return self.folder / f"{name}.pem"
 

@@ -53,12 +53,18 @@ TEST_CASE("a key may be encrypted with each cipher that Java reads") {
     }
 }
 
+// Options of `openssl x509` for an expired certificate. Versions with -not_after refuse -days -1.
+const std::string kExpired =
+    "$(openssl x509 -help 2>&1 | grep -q not_after && "
+    "echo -not_before 20200101000000Z -not_after 20200102000000Z || echo -days -1)";
+
 TEST_CASE("an authority may have expired only if it is in the trust store") {
     const Pki& pki = Pki::get();
     pki.issue("old", "ca", "");
     pki.issue("heir", "old", "");
     pki.run(
-        "echo basicConstraints=CA:TRUE >authority; renew='openssl x509 -req -days -1 -extfile authority'; "
+        "echo basicConstraints=CA:TRUE >authority; renew=\"openssl x509 -req " + kExpired +
+        " -extfile authority\"; "
         "openssl req -new -key old.key -subj /CN=old -out old.csr && $renew -in old.csr -key old.key -out root.crt && "
         "$renew -in old.csr -CA ca.crt -CAkey ca.key -out link.crt && cat old.key root.crt >root.pem");
     pki.run(
@@ -74,8 +80,9 @@ TEST_CASE("an authority may have expired only if it is in the trust store") {
     REQUIRE_THAT(handshake(pki.settings("root"), server), Contains("'CN=old' expired at"));
     // The name of the authority, and another key.
     pki.run(
+        "echo authorityKeyIdentifier=none >unnamed && "
         "openssl req -x509 -key alice.key -subj /CN=old -out forged.crt && openssl req -new -key heir.key -subj /CN=heir | "
-        "openssl x509 -req -CA forged.crt -CAkey alice.key | cat - heir.key >forged.pem");
+        "openssl x509 -req -extfile unnamed -CA forged.crt -CAkey alice.key | cat - heir.key >forged.pem");
     REQUIRE_THAT(handshake(pki.settings("forged"), server), Contains("'CN=heir' is refused"));
 }
 
@@ -112,7 +119,7 @@ TEST_CASE("a certificate may have the subject of its authority") {
     issue_bare("namesake", "ca", "ca");
     REQUIRE(handshake(pki.settings("namesake"), server) == "no error");
     REQUIRE(handshake(server, pki.settings("namesake")) == "no error");
-    issue_bare("late-namesake", "ca", "ca", "-days -1");
+    issue_bare("late-namesake", "ca", "ca", kExpired);
     REQUIRE_THAT(handshake(pki.settings("late-namesake"), server), Contains("expired at"));
     pki.issue("impostor", "", "-subj /CN=ca");
     issue_bare("of-impostor", "ca", "impostor");
@@ -252,7 +259,8 @@ TEST_CASE("a refused certificate is named with the reason") {
     pki.issue("web", "ca", "-addext extendedKeyUsage=serverAuth");
     REQUIRE_THAT(handshake(pki.settings("web"), server), Contains("clientAuth"));
     pki.run(
-        "openssl req -new -key alice.key -subj /CN=alice | openssl x509 -req -CA ca.crt -CAkey ca.key -days -1 | cat - alice.key >late.pem");
+        "openssl req -new -key alice.key -subj /CN=alice | openssl x509 -req -CA ca.crt -CAkey ca.key " +
+        kExpired + " | cat - alice.key >late.pem");
     REQUIRE_THAT(handshake(pki.settings("late"), server), Contains("'CN=alice' expired at"));
 
     pki.run(
@@ -269,6 +277,8 @@ TEST_CASE("a refused certificate is named with the reason") {
     REQUIRE(handshake(pki.settings("server"), server) == "no error");
     issue_bare("unlisted", "ca", "ca");
     REQUIRE(handshake(pki.settings("unlisted"), server) != "no error");
+    server.trust_store = {.text = pki.text("alice.crt") + pki.text("ca.crt")};
+    REQUIRE_THAT(handshake(pki.settings("alice"), server), Contains("'CN=alice' is revoked"));
 }
 
 TEST_CASE("a revoked intermediate authority shuts out all that descend from it") {
