@@ -11,7 +11,7 @@ millrace_promise(stored_backups)
 # Each format has its own test, so that no test grows with their number.
 file(GLOB archives CONFIGURE_DEPENDS formats/*.tar.xz)
 foreach(archive ${archives})
-  get_filename_component(format ${archive} NAME_WE)
+  string(REGEX REPLACE ".*/(.*)\\.tar\\.xz" "\\1" format ${archive})
   millrace_promise(stored_formats.${format} ${archive})
 endforeach()
 add_test(NAME promises/aged_data COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/aged_data.py $<TARGET_FILE_DIR:millrace>)

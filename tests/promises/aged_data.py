@@ -2,11 +2,9 @@
 """The data directories of an aged cluster that an earlier release wrote open whole, and old and new groups and producers go on.
 
 Usage: aged_data.py BIN_DIRECTORY                    checks every archive in aged/
-       aged_data.py BIN_DIRECTORY --record COMMIT    writes the three archives of COMMIT with the programs of that commit
+       aged_data.py BIN_DIRECTORY --record COMMIT    writes aged/COMMIT.tar.xz with the programs of that commit
 
-aged/COMMIT.tar.xz has the data of a coordinator and of three brokers, of which the last two were killed, and the ledger of the cluster.
-That cluster has no links, tiered topics, dead letters, schemas or backups. These are in aged/formats and aged/backups, as
-stored_formats.py and stored_backups.py record them.
+An archive has the data of a coordinator and of three brokers, of which the last two were killed, and the ledger of the cluster.
 """
 import pathlib
 import shutil
@@ -14,15 +12,11 @@ import sys
 import tarfile
 import tempfile
 
-import stored_backups
-import stored_formats
 from harness.aged_checker import check, faults_of
 from harness.aged_cluster import AgedCluster
 from harness.aged_ledger import Ledger
 from harness.aged_processes import Processes, aged_processes
 from harness.kafka_servers import Checks
-from harness.tiered_site import run_parts
-from version import newest_format
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "aged"
 # An archive is opened years after it was written.
@@ -61,28 +55,15 @@ def open_archive(checks, binaries, archive):
             checks.equal("a compaction keeps it", faults_of(aged, clients=False), [])
 
 
-def record_features(rig):
-    commit, number = sys.argv[3], newest_format()
-    stored_formats.record(rig.binaries, number, rig.folder / "formats", ARCHIVES / f"formats/{number}.{commit}.tar.xz")
-    stored_backups.record(rig, ARCHIVES / f"backups/{commit}.tar.xz")
-
-
-def open_features(rig):
-    for archive in sorted(ARCHIVES.glob("formats/*.tar.xz")):
-        stored_formats.open_archive(rig.checks, rig.binaries, archive, rig.folder / archive.name)
-    for archive in sorted(ARCHIVES.glob("backups/*.tar.xz")):
-        stored_backups.check(rig, archive)
-
-
 def main():
     binaries = pathlib.Path(sys.argv[1]).resolve()
     if sys.argv[2:3] == ["--record"]:
         record(binaries, sys.argv[3])
-        return run_parts("aged_data", [record_features, open_features], binaries, [])
+        return 0
     checks = Checks("aged_data")
     for archive in sorted(ARCHIVES.glob("*.tar.xz")):
         open_archive(checks, binaries, archive)
-    return checks.exit_code() | run_parts("aged_features", [open_features], binaries, [])
+    return checks.exit_code()
 
 
 if __name__ == "__main__":

@@ -81,7 +81,7 @@ def check(rig, archive):
 
 def stored_backups(rig):
     if sys.argv[2:3] == ["--record"]:
-        record(rig, HERE / f"backups/{int(sys.argv[3])}.tar.xz")
+        record(rig, HERE / f"backups/{sys.argv[3]}.tar.xz")
     for archive in sorted(HERE.glob("backups/*.tar.xz")):
         check(rig, archive)
 

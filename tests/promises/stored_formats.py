@@ -2,7 +2,7 @@
 """Data directories that earlier releases wrote open whole, and take new writes.
 
 Usage: stored_formats.py BIN_DIRECTORY [ARCHIVE…]    checks these archives, or all in formats/
-       stored_formats.py BIN_DIRECTORY --record N    writes formats/N.tar.xz with the programs of stored format N
+       stored_formats.py BIN_DIRECTORY --record N    writes formats/N.tar.xz with the programs of stored format N; a release is N.COMMIT
 
 An archive has the data of one coordinator and one broker twice: after kill -9 and after a clean stop. Beside them is expected.json,
 which is what clients read from the programs that wrote the data. From format 7 on, it also has the directory that is their bucket.
@@ -435,7 +435,7 @@ def main():
     with tempfile.TemporaryDirectory() as name:
         scratch = pathlib.Path(name)
         if sys.argv[2:3] == ["--record"]:
-            record(binaries, int(sys.argv[3]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
+            record(binaries, int(sys.argv[3].partition(".")[0]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
             return 0
         for archive in map(pathlib.Path, sys.argv[2:] or sorted(HERE.glob("formats/*.tar.xz"))):
             open_archive(checks, binaries, archive, scratch / archive.name)
