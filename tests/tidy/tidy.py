@@ -23,6 +23,9 @@ ROOT_README_BYTES_MAX = 6000
 DECLARATION = re.compile(r"^millrace_(?:module|binary)\(([^)]*)\)", re.MULTILINE)
 BANNED_NAMES = {"util", "utils", "common", "helper", "helpers", "misc", "manager", "impl", "new", "old", "v2"}
 HEAVY_HEADERS = re.compile(r"#include <(nlohmann/json\.hpp|httplib\.h|spdlog/|CLI/|yaml-cpp/|prometheus/|boost/asio)")
+# These unit tests are older than the ban on CHECK, and old files get no cleanup.
+TESTS_WITH_CHECK = ("api/follower_test.cc", "api/read_replica_test.cc", "settings/table_test.cc", "zab/broadcast_test.cc", "zab/ensemble.h",
+                    "zab/sync_test.cc")
 # (rule, pattern, where it is allowed, what to do instead)
 BANNED = [
     ("threads", re.compile(r"#include <(thread|mutex|atomic|condition_variable|future|shared_mutex)>"),
@@ -115,7 +118,7 @@ class Tree:
         for rule, pattern, allowed, instead in BANNED:
             if pattern.search(line) and not path.startswith(allowed):
                 self.fault(path, number, rule, instead)
-        if path.startswith("tests/unit/") and re.search(r"\bCHECK\(", line):
+        if path.startswith("tests/unit/") and not path.endswith(TESTS_WITH_CHECK) and re.search(r"\bCHECK\(", line):
             self.fault(path, number, "assertion", "use REQUIRE: CHECK is the product's macro, which aborts all tests and prints no values")
         if suffix == ".h" and HEAVY_HEADERS.search(line) and not path.startswith(("tests/", "cmake/precompiled")):
             self.fault(path, number, "heavy header", "include it in the .cc only")

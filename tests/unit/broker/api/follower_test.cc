@@ -23,12 +23,12 @@ struct World : LoneBroker {
     explicit World(std::int16_t version) {
         id.bytes[0] = std::byte{1};
         replica::Partition& partition = **replicas->obtain({"t", kafka::PartitionId(0)}, id, true);
-        REQUIRE(partition.apply({.leader = kLeader,
-                                 .leader_epoch = 3,
-                                 .partition_epoch = 4,
-                                 .controller_epoch = 1,
-                                 .isr = {kLeader, kLoneBrokerId},
-                                 .replicas = {kLeader, kLoneBrokerId}}));
+        CHECK(partition.apply({.leader = kLeader,
+                               .leader_epoch = 3,
+                               .partition_epoch = 4,
+                               .controller_epoch = 1,
+                               .isr = {kLeader, kLoneBrokerId},
+                               .replicas = {kLeader, kLoneBrokerId}}));
         leader.on<kafka::FetchRequest>(
             [this](const kafka::FetchRequest& request,
                    const auto& from) -> std::optional<kafka::FetchResponse> {

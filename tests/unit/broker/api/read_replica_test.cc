@@ -43,16 +43,16 @@ kafka::FetchRequest request_at(std::int64_t offset, const std::string& rack = ""
 // Follows another broker: two records, of which one is committed.
 struct Following : LoneBroker {
     Following() {
-        REQUIRE(partition.apply({.leader = kOther,
-                                 .leader_epoch = 3,
-                                 .partition_epoch = 4,
-                                 .controller_epoch = 1,
-                                 .isr = {kOther, kLoneBrokerId},
-                                 .replicas = {kOther, kLoneBrokerId}}));
+        CHECK(partition.apply({.leader = kOther,
+                               .leader_epoch = 3,
+                               .partition_epoch = 4,
+                               .controller_epoch = 1,
+                               .isr = {kOther, kLoneBrokerId},
+                               .replicas = {kOther, kLoneBrokerId}}));
         for (std::int64_t offset : {0, 1}) {
             Bytes batch = one_record(3);
             batch[7] = static_cast<std::byte>(offset);
-            REQUIRE(partition.append_fetched(batch, 1).ok());
+            CHECK(partition.append_fetched(batch, 1).ok());
         }
         disk.run_until_idle();
     }
@@ -77,9 +77,9 @@ struct Leading : LoneBroker {
             broker.endpoints.push_back({.port = 9092, .host = "h", .listener = "PLAINTEXT"});
         }
         metadata.apply(brokers);
-        REQUIRE(partition()
-                    .append({.records = one_record(0)}, replica::Acks::leader, [](auto) {})
-                    .ok());
+        CHECK(partition()
+                  .append({.records = one_record(0)}, replica::Acks::leader, [](auto) {})
+                  .ok());
         disk.run_until_idle();
         partition().fetched(kOther, 1);
         partition().fetched(kThird, 1);

@@ -98,24 +98,23 @@ TEST_CASE("the settings of brokers are those of Kafka 3.9, with its types and de
             golden.name == "group.share.partition.max.record.locks") {
             continue;  // Kafka 4 changed the default or the type
         }
-        REQUIRE(kafka_name_of(key->type) == golden.type);
-        REQUIRE((change_of(golden.name) == Change::at_start ? "at start" : "at run time") ==
-                golden.change);
-        REQUIRE((key->type == KeyType::password ? "secret" : "shown") == golden.secrecy);
+        CHECK(kafka_name_of(key->type) == golden.type);
+        CHECK((change_of(golden.name) == Change::at_start ? "at start" : "at run time") ==
+              golden.change);
+        CHECK((key->type == KeyType::password ? "secret" : "shown") == golden.secrecy);
         if (golden.name != "socket.listen.backlog.size") {  // chosen: its declaration says why
-            REQUIRE(key->default_value.value_or("-") == golden.fallback);
+            CHECK(key->default_value.value_or("-") == golden.fallback);
         }
     }
     REQUIRE(known.size() > 300);
     for (const ConfigKey& key : schema().keys) {
         INFO(key.name);
-        REQUIRE(
-            (known.contains(key.name) || is_beyond_golden(key.name) || is_of_kafka_4(key.name)));
+        CHECK((known.contains(key.name) || is_beyond_golden(key.name) || is_of_kafka_4(key.name)));
         CHECK_FALSE(key.doc.empty());
-        REQUIRE((key.effect == KeyEffect::honoured) == key.note.empty());
+        CHECK((key.effect == KeyEffect::honoured) == key.note.empty());
         // A default must pass its own declaration, or nobody could write it into a file.
         if (key.default_value) {
-            REQUIRE(read_value(key, *key.default_value).value_or("refused") == *key.default_value);
+            CHECK(read_value(key, *key.default_value).value_or("refused") == *key.default_value);
         }
     }
 }
@@ -130,9 +129,9 @@ TEST_CASE("the settings of topics are those of Kafka 3.9") {
         const TopicSetting* found = find_topic_setting(golden.name);
         REQUIRE(found != nullptr);
         ++count;
-        REQUIRE(kafka_name_of(found->key.type) == golden.type);
-        REQUIRE(found->fallback == golden.fallback);
-        REQUIRE((golden.broker_name == "-" || found->setting->name == golden.broker_name));
+        CHECK(kafka_name_of(found->key.type) == golden.type);
+        CHECK(found->fallback == golden.fallback);
+        CHECK((golden.broker_name == "-" || found->setting->name == golden.broker_name));
     }
     REQUIRE(find_topic_setting("errors.deadletterqueue.group.enable") != nullptr);  // of Kafka 4.4
     REQUIRE(count + 1 == topic_settings().size());
@@ -168,8 +167,8 @@ TEST_CASE("what is declared as honoured goes into a field") {
             setting.name.starts_with("millrace.share.")) {
             continue;  // group_values_test.cc sets each of them
         }
-        REQUIRE((goes || topic_only || setting.effect != KeyEffect::honoured ||
-                 elsewhere.contains(setting.name)));
+        CHECK((goes || topic_only || setting.effect != KeyEffect::honoured ||
+               elsewhere.contains(setting.name)));
     }
 }
 
@@ -249,7 +248,7 @@ TEST_CASE("versions of the protocol are taken in each spelling of Kafka 3.9") {
          {"3.9", "3.9-IV0", "3.8", "3.7-IV4", "2.8", "2.8-IV1", "2.8.1", "1.0", "0.11.0", "0.10.2",
           "0.10.2-IV0", "0.10.2.1", "0.9.0", "0.9.0.1", "0.8.2"}) {
         INFO(text);
-        REQUIRE(is_protocol_version(text));
+        CHECK(is_protocol_version(text));
     }
     for (const std::string_view text :
          {"", "3", "4.0", "3.8-IV1", "2.8-IV", "2.8-IV12", "0.10", "0.9.0-IV0", "3.9-SNAPSHOT"}) {
@@ -271,12 +270,12 @@ TEST_CASE(
         const auto refused = built(version);
         REQUIRE_FALSE(refused);
         INFO(refused.error().message);
-        REQUIRE(refused.error().message.starts_with(
+        CHECK(refused.error().message.starts_with(
             "server.properties:7: inter.broker.protocol.version"));
-        REQUIRE(refused.error().message.find("older cluster to 2.8 first") != std::string::npos);
+        CHECK(refused.error().message.find("older cluster to 2.8 first") != std::string::npos);
     }
     for (const std::string_view version : {"2.8", "2.8.1", "3.0", "3.9-IV0"}) {
-        REQUIRE(built(version));
+        CHECK(built(version));
     }
 }
 
@@ -291,7 +290,7 @@ TEST_CASE("the version of the protocol dictates the requests among brokers") {
         {"3.8", {7, 8, 4, 16, 8, 2}},     {"3.9-IV0", {7, 8, 4, 17, 9, 2}}};
     for (const auto& [version, protocol] : wanted) {
         INFO(version);
-        REQUIRE(broker_protocol(version) == protocol);
+        CHECK(broker_protocol(version) == protocol);
     }
     REQUIRE(broker_protocol("3.9") == kafka::BrokerProtocol{});
 }

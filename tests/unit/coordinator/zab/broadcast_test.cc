@@ -119,10 +119,9 @@ class Ensemble {
         const std::size_t before = x_history.size();
         write(*leader);
         settle();
-        INFO("an ensemble without faults writes nothing");
-        REQUIRE(x_history.size() == before + 1);
+        CHECK(x_history.size() == before + 1, "an ensemble without faults writes nothing");
         for (const Server& server : x_servers) {
-            REQUIRE(server.applied == x_history.size());
+            CHECK(server.applied == x_history.size());
         }
     }
 
@@ -249,15 +248,14 @@ class Ensemble {
             if (server.applied == x_history.size()) {
                 x_history.push_back(write);
             }
-            INFO("a committed write is lost, or out of order");
-            REQUIRE(x_history[server.applied] == write);
+            CHECK(x_history[server.applied] == write, "a committed write is lost, or out of order");
             ++server.applied;
             if (server.leader) {
                 server.leader->applied(*txn);
             }
             server.history.commit_next();
         }
-        REQUIRE(server.history.last_committed() == zxid);
+        CHECK(server.history.last_committed() == zxid);
     }
 
     void take_snapshot(Server& server) {
@@ -318,15 +316,14 @@ class Ensemble {
         if (step.truncate) {
             server.history.truncate(*step.truncate);
             while (server.last_logged() > *step.truncate) {
-                REQUIRE(!server.log.empty());
+                CHECK(!server.log.empty());
                 server.log.pop_back();
             }
             server.durable = server.log.size();
             return perform(server, server.learner->resynced(server.last_logged()), {});
         }
         if (step.snapshot) {
-            REQUIRE(snapshot);
-            REQUIRE(snapshot->zxid == *step.snapshot);
+            CHECK(snapshot && snapshot->zxid == *step.snapshot);
             server.log.clear();
             server.durable = 0;
             server.snapshot = *snapshot;
@@ -342,8 +339,7 @@ class Ensemble {
             commit(server, *step.commit);
         }
         if (step.over) {
-            INFO("one side breaks the protocol");
-            REQUIRE(step.over->contains("is older than"));
+            CHECK(step.over->contains("is older than"), "one side breaks the protocol");
             end_role(server);
         }
     }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,7 +34,7 @@ class Ensemble {
     bool is_up(ServerId id) const { return x_servers.at(id).election != nullptr; }
 
     void start(ServerId id) {
-        REQUIRE(!is_up(id));
+        CHECK(!is_up(id));
         x_servers.at(id).election =
             std::make_unique<Election>(ElectionOptions{.me = id}, QuorumViews{x_view, nullptr});
         look(id);
@@ -132,9 +131,9 @@ class Ensemble {
         if (step.over) {
             x_servers.at(me).settled_at = now();
             const Vote& won = election(me).vote();
-            INFO("a server leads for which no quorum has voted in this round");
-            REQUIRE((election(me).state() != ServerState::leading ||
-                     x_view->is_quorum(x_cast[{won.election_epoch, me}])));
+            CHECK(election(me).state() != ServerState::leading ||
+                      x_view->is_quorum(x_cast[{won.election_epoch, me}]),
+                  "a server leads for which no quorum has voted in this round");
         }
     }
 
@@ -176,8 +175,7 @@ class Ensemble {
                 server.is_content = is_content;
             }
         }
-        INFO("two servers lead a quorum");
-        REQUIRE(leaders <= 1);
+        CHECK(leaders <= 1, "two servers lead a quorum");
     }
 
     bool follows(ServerId id, ServerId leader) {

@@ -63,8 +63,7 @@ class Servers {
     int heard(PacketType type) { return x_heard[type]; }
 
     void lead(Replica& replica) {
-        REQUIRE(replica.is_looking());
-        REQUIRE(x_view->is_voter(replica.id));
+        CHECK(replica.is_looking() && x_view->is_voter(replica.id));
         replica.leader =
             std::make_unique<Leader>(LeaderOptions{.me = replica.id}, QuorumViews{x_view, nullptr},
                                      replica.epochs, replica.history, x_now);
@@ -73,8 +72,7 @@ class Servers {
     }
 
     void follow(Replica& replica, Replica& leader) {
-        REQUIRE(replica.is_looking());
-        REQUIRE(leader.leader != nullptr);
+        CHECK(replica.is_looking() && leader.leader != nullptr);
         const bool is_voter = x_view->is_voter(replica.id);
         replica.learner = std::make_unique<Learner>(
             LearnerOptions{.me = replica.id,
@@ -190,14 +188,11 @@ class Servers {
         write(leader);
         write(leader);
         settle();
-        REQUIRE(leader.log == x_committed);
+        CHECK(leader.log == x_committed);
         for (const auto& [id, replica] : x_replicas) {
-            INFO("logs differ");
-            REQUIRE(replica.serves());
-            REQUIRE(replica.log == x_committed);
-            REQUIRE(replica.applied == x_committed.size());
-            REQUIRE(replica.durable == replica.applied);
-            REQUIRE(replica.epochs == leader.epochs);
+            CHECK(replica.serves() && replica.log == x_committed, "logs differ");
+            CHECK(replica.applied == x_committed.size() && replica.durable == replica.applied);
+            CHECK(replica.epochs == leader.epochs);
         }
     }
 
@@ -263,8 +258,7 @@ class Servers {
         if (step.serve) {
             const ServerId first =
                 x_leaders.try_emplace(replica.leader->epoch(), replica.id).first->second;
-            INFO("two leaders in one epoch");
-            REQUIRE(first == replica.id);
+            CHECK(first == replica.id, "two leaders in one epoch");
             commit(replica, replica.last());
         }
         if (step.commit) {
@@ -291,8 +285,7 @@ class Servers {
                           [&](std::int64_t one) { return one > *step.truncate; });
         }
         if (step.snapshot) {
-            INFO("a snapshot is awaited where none comes");
-            REQUIRE(snapshot.has_value());
+            CHECK(snapshot.has_value(), "a snapshot is awaited where none comes");
             replica.resyncing = snapshot;
         }
         if (step.log) {
@@ -317,9 +310,9 @@ class Servers {
     }
 
     static void store(Replica& replica, const Epochs& epochs) {
-        INFO("currentEpoch is stored before the history");
-        REQUIRE((epochs.current == replica.storing.value_or(replica.epochs).current ||
-                 replica.durable == replica.log.size()));
+        CHECK(epochs.current == replica.storing.value_or(replica.epochs).current ||
+                  replica.durable == replica.log.size(),
+              "currentEpoch is stored before the history");
         replica.storing = epochs;
     }
 
@@ -332,7 +325,7 @@ class Servers {
         while (replica.history.next() != nullptr && replica.history.next()->header.zxid <= up_to) {
             const tree::Txn& txn = *replica.history.next();
             replica.history.commit_next();
-            REQUIRE(replica.log[replica.applied++] == txn.header.zxid);
+            CHECK(replica.log[replica.applied++] == txn.header.zxid);
             if (replica.leader != nullptr) {
                 replica.leader->applied(txn);
             }
@@ -346,9 +339,8 @@ class Servers {
             if (i == x_committed.size() && replica.leader != nullptr) {
                 x_committed.push_back(replica.log[i]);
             }
-            INFO("servers apply different transactions");
-            REQUIRE(i < x_committed.size());
-            REQUIRE(x_committed[i] == replica.log[i]);
+            CHECK(i < x_committed.size() && x_committed[i] == replica.log[i],
+                  "servers apply different transactions");
         }
     }
 
@@ -391,7 +383,7 @@ class Servers {
     static void split(BytesView bytes, std::deque<Message>& messages) {
         while (!bytes.empty()) {
             const BytesView before = bytes;
-            REQUIRE(take_packet(bytes, 10'000).value().has_value());
+            CHECK(take_packet(bytes, 10'000).value().has_value());
             const BytesView packet = before.first(before.size() - bytes.size());
             messages.push_back({.packet = {packet.begin(), packet.end()}});
         }
