@@ -86,7 +86,7 @@ test: test-packages
 check: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
 	@scripts/with_test_tools.sh scripts/ctest_twice.sh build/$(PRESET) --label-exclude '^(quick|long)$$' --parallel $(TEST_JOBS)
-	@scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS) || { [ $$? = 77 ] && [ "$$CI" != true ]; }
+	@timeout --foreground --verbose 1200 scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS) || { [ $$? = 77 ] && [ "$$CI" != true ]; }
 
 interop: check-packages
 	@scripts/install_packages.sh interop

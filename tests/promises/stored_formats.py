@@ -437,7 +437,7 @@ def main():
         if sys.argv[2:3] == ["--record"]:
             record(binaries, int(sys.argv[3].partition(".")[0]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
             return 0
-        for archive in map(pathlib.Path, sys.argv[2:] or sorted(HERE.glob("formats/*.tar.xz"))):
+        for archive in sorted(HERE.glob("formats/*.tar.xz")):
             open_archive(checks, binaries, archive, scratch / archive.name)
     return checks.exit_code()
 
