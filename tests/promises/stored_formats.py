@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Data directories that earlier releases wrote open whole, and take new writes.
 
-Usage: stored_formats.py BIN_DIRECTORY [ARCHIVE…]    checks these archives, or all in formats/
+Usage: stored_formats.py BIN_DIRECTORY               checks every archive in formats/
        stored_formats.py BIN_DIRECTORY --record N    writes formats/N.tar.xz with the programs of stored format N; a release is N.COMMIT
 
 An archive has the data of one coordinator and one broker twice: after kill -9 and after a clean stop. Beside them is expected.json,
