@@ -66,6 +66,27 @@ HistoryPlan::Restore judge_restore(const StoredNumbers& stored, const BrokerMemo
     return record.restores < memory.restores || write < memory.write ? found : none;
 }
 
+// The record keeps its number for an old directory, so the next start finds it again after a crash.
+std::vector<std::size_t> compare_directories(HistoryRecord& record, const HistoryInput& input) {
+    std::vector<std::size_t> old;
+    const auto last = record.writes.find(input.broker_id);
+    if (input.stored.empty() || last == record.writes.end()) {
+        return old;
+    }
+    std::vector<std::int64_t>& known = record.stored[input.broker_id];
+    if (known.size() != input.stored.size()) {  // log.dirs has changed
+        known.assign(input.stored.size(), known.empty() ? 0 : std::ranges::min(known));
+    }
+    for (std::size_t i = 0; i < known.size(); ++i) {
+        if (input.stored[i] < known[i]) {
+            old.push_back(i);
+        } else {
+            known[i] = std::min(input.stored[i], last->second);  // it may be of another cluster
+        }
+    }
+    return old;
+}
+
 // Returns the number of the write.
 std::int64_t number_write(HistoryRecord& record, const BrokerMemory& memory) {
     std::int64_t last = std::max(memory.write, record.forgotten);
@@ -77,6 +98,7 @@ std::int64_t number_write(HistoryRecord& record, const BrokerMemory& memory) {
         const auto oldest = std::ranges::min_element(
             record.writes, {}, [](const auto& entry) { return entry.second; });
         record.forgotten = std::max(record.forgotten, oldest->second);
+        record.stored.erase(oldest->first);
         record.writes.erase(oldest);
     }
     return last + 1;
@@ -184,6 +206,7 @@ Result<HistoryPlan> plan_history(const HistoryView& view, const HistoryInput& in
     }
     highest.leader_epoch = std::max(highest.leader_epoch, record.floors.leader_epoch);
     memory.restores = record.restores;
+    plan.old_directories = compare_directories(record, input);
     memory.write = number_write(record, memory);
     plan.floors = record.floors;
     plan.ops.push_back(put_op(paths::kHistory, encode(record), version_of(view.history)));

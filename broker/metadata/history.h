@@ -3,6 +3,10 @@
 // A broker numbers its writes of the HistoryRecord, and remembers the last number on its disks. If
 // the record has a lower one, the coordinators were restored. One multi then raises all numbers,
 // holds retention and deposes the controller, whose successor applies the floors of leader epochs.
+//
+// The record in turn has the number that each log directory has stored. A directory with a lower
+// one has gone back in time. Each side learns a number only when the other has it durably, so a
+// crash raises neither alarm.
 #pragma once
 
 #include <optional>
@@ -40,6 +44,8 @@ struct HistoryInput {
     HighestNumbers seen;
     // The leader epochs of all partitions are raised above this one.
     std::optional<std::int32_t> raise_above;
+    // The write in the file of each entry of log.dirs, or 0 if it has no such file.
+    std::vector<std::int64_t> stored = {};
 };
 
 struct HistoryPlan {
@@ -57,6 +63,8 @@ struct HistoryPlan {
     bool raises_producer_ids = false;
     // It does so for an id in a log, and a link may have copied that id from another cluster.
     bool passes_foreign_ids = false;
+    // The log directories that have gone back in time, as indexes of HistoryInput::stored.
+    std::vector<std::size_t> old_directories;
 };
 
 // Errors: unsupported if a later release has written the record. A damaged one counts as absent.

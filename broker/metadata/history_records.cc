@@ -54,6 +54,9 @@ Bytes encode(const HistoryRecord& record) {
     json["writes"] = nlohmann::json::array();
     for (const auto& [broker_id, write] : record.writes) {
         json["writes"].push_back({{"broker", broker_id}, {"write", write}});
+        if (const auto stored = record.stored.find(broker_id); stored != record.stored.end()) {
+            json["writes"].back()["stored"] = stored->second;
+        }
     }
     return to_bytes(json.dump());
 }
@@ -74,6 +77,11 @@ Result<HistoryRecord> decode_history(BytesView bytes) {
         const auto broker_id =
             static_cast<std::int32_t>(TRY(number_at(entry, "broker", INT32_MAX)));
         record.writes[broker_id] = TRY(number_at(entry, "write"));
+        if (const auto stored = entry.find("stored"); stored != entry.end()) {
+            for (const nlohmann::json& write : *stored) {
+                record.stored[broker_id].push_back(TRY(bounded(write, "stored", kStoredNumberMax)));
+            }
+        }
     }
     return record;
 }

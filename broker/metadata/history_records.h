@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "broker/metadata/feature_records.h"
 
@@ -32,6 +33,8 @@ struct HistoryRecord {
     // The number of each broker's last write. The writes of all brokers are numbered together.
     std::map<std::int32_t, std::int64_t> writes;
     std::int64_t forgotten = 0;  // the highest number that was dropped to keep the znode small
+    // For each of those brokers, the write that each of its log directories is known to have stored.
+    std::map<std::int32_t, std::vector<std::int64_t>> stored = {};
 
     bool operator==(const HistoryRecord&) const = default;
 };

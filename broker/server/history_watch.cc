@@ -17,6 +17,9 @@ namespace {
 constexpr Duration kRoundPause = 200ms;
 // A broker that is killed in a quiet cluster recognizes every backup that is older than this.
 constexpr Duration kRoundInterval = 60s;
+// A disk that hangs must not keep a broker that stops in the cluster, or producers without ids.
+constexpr Duration kLastStoreWait = 500ms;
+constexpr Duration kStoreWait = 5s;
 
 void note_epoch(std::int32_t& highest, std::int32_t epoch) {
     if (epoch <= controller::kPlausibleEpochMax) {
@@ -65,6 +68,7 @@ struct HistoryWatch::Round {
     controller::HistoryInput input;
     HistoryView view;
     std::size_t open_reads = 0;
+    bool only_confirms = false;
     std::vector<std::function<void(bool)>> waiting;
 };
 
@@ -125,10 +129,32 @@ void HistoryWatch::finish(std::function<void()> then) {
     if (x_is_attached && !x_session.client().connected()) {
         detach();
     }
-    remember([this, then = std::move(then)](bool) {
+    const auto leave = [this, then = std::move(then)](bool) {
         detach();
         then();
+    };
+    // The second round confirms a number that no copy of the running broker's disks has.
+    x_is_outdated = true;
+    remember([this, leave](bool) {
+        x_files.when_idle(at_the_latest(kLastStoreWait, [this, leave] { remember(leave); }));
     });
+}
+
+std::function<void()> HistoryWatch::at_the_latest(Duration wait, std::function<void()> then) {
+    const auto once = [open = std::make_shared<std::function<void()>>(std::move(then))] {
+        if (const auto due = std::exchange(*open, nullptr)) {
+            due();
+        }
+    };
+    x_loop.run_after(wait, x_life.guard(once));
+    return once;
+}
+
+void HistoryWatch::stored() {
+    x_is_unconfirmed = true;
+    if (!x_is_outdated && !x_is_finishing) {
+        begin_round();
+    }
 }
 
 void HistoryWatch::run_at(Instant when) {
@@ -143,16 +169,21 @@ void HistoryWatch::begin_round() {
         return;
     }
     x_loop.cancel(x_timer);
-    x_is_outdated = false;
-    x_last_round = x_loop.now();
     x_round = std::make_shared<Round>();
+    x_round->only_confirms =
+        x_is_unconfirmed && !x_is_outdated && (x_waiting.empty() || x_is_finishing);
+    x_is_outdated = x_is_unconfirmed = false;
+    if (!x_round->only_confirms) {
+        x_last_round = x_loop.now();
+    }
     x_round->waiting = std::exchange(x_waiting, {});
     controller::HistoryInput& input =
         x_round->input = {.cluster_id = x_session.identity().cluster_id,
                           .broker_id = x_session.identity().broker_id,
                           .memory = x_memory,
                           .seen = x_in_logs,
-                          .raise_above = x_raise_above};
+                          .raise_above = x_raise_above,
+                          .stored = x_files.stored_writes()};
     for (const controller::CachedTopic& topic : x_metadata.topics() | std::views::values) {
         for (const controller::CachedPartition& partition : topic.partitions | std::views::values) {
             note_epoch(input.seen.leader_epoch, partition.leader_epoch);
@@ -199,6 +230,11 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
         end_round();
         return;
     }
+    if (!x_has_served) {
+        for (const std::size_t index : plan->old_directories) {
+            x_files.distrust(index);
+        }
+    }
     // The reads of a start would queue behind this write, so the next round makes it.
     if (x_on_ready && round->waiting.empty() && plan->ops.size() == 1 &&
         plan->restore == HistoryPlan::Restore::none) {
@@ -218,8 +254,12 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
 
 void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
     log_plan(plan);
-    x_memory = plan.memory;
-    x_files.store(plan.memory);
+    if (round.only_confirms) {
+        x_memory->write = plan.memory.write;  // storing this alone would need another confirmation
+    }
+    if (std::exchange(x_memory, plan.memory) != plan.memory) {
+        x_files.store(plan.memory);
+    }
     if (x_raise_above == round.input.raise_above) {
         x_raise_above.reset();
     }
@@ -253,8 +293,8 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
                         "znodes of Kafka; check their ACLs",
                         zk::name_of(error), controller::paths::kHistory);
         }
+        (x_round->only_confirms ? x_is_unconfirmed : x_is_outdated) = true;
         std::ranges::move(std::exchange(x_round, nullptr)->waiting, std::back_inserter(x_waiting));
-        x_is_outdated = true;
         // Brokers hear of a change together, and a random pause lets one after the other write.
         const std::int64_t pause_max = was_outrun ? 20 : to_millis(kRoundPause);
         run_at(x_loop.now() + std::chrono::milliseconds(x_loop.random().between(1, pause_max)));
@@ -269,11 +309,11 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
 
 void HistoryWatch::end_round() {
     const std::shared_ptr<Round> round = std::exchange(x_round, nullptr);
-    run_at(x_waiting.empty() ? x_last_round + (x_is_outdated ? kRoundPause : kRoundInterval)
-                             : x_loop.now());
+    const bool is_due = !x_waiting.empty() || (x_is_unconfirmed && !x_is_outdated);
+    run_at(is_due ? x_loop.now() : x_last_round + (x_is_outdated ? kRoundPause : kRoundInterval));
     for (const auto& then : round->waiting) {
-        // A slow disk must not keep a broker that stops in the cluster.
-        x_is_finishing ? then(true) : x_files.when_stored([then] { then(true); });
+        x_is_finishing ? then(true)
+                       : x_files.when_stored(at_the_latest(kStoreWait, [then] { then(true); }));
     }
     x_has_served = true;
     if (const auto then = std::exchange(x_on_ready, nullptr)) {

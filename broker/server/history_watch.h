@@ -1,6 +1,6 @@
 // Runs the rounds of metadata/history.h: reads the znodes, writes what the plan says, and stores
 // what the broker has to remember. A round follows every change that the broker hears of, so a
-// restore from before that change is recognized.
+// restore from before that change is recognized. Another round then confirms what the disks have stored.
 #pragma once
 
 #include <functional>
@@ -41,7 +41,7 @@ class HistoryWatch {
     void detach();
     // The coordinators have changed, or may have. A round follows soon.
     void changed();
-    // Runs a round at once, and calls then when its result is stored. The argument is false if what
+    // Runs a round at once, and calls then when its result is stored or the disks hang. The argument is false if what
     // was read from the coordinators before must not be used, because the session has ended.
     void remember(std::function<void(bool)> then);
     // Raises the floor of all leader epochs above this one, and deposes the controller.
@@ -65,12 +65,15 @@ class HistoryWatch {
     void written(const Round& round, const controller::HistoryPlan& plan);
     void failed(zk::ErrorCode error, bool has_found_restore);
     void end_round();
+    void stored();
+    // Calls then once: when the result is called, or after the wait.
+    std::function<void()> at_the_latest(Duration wait, std::function<void()> then);
 
     runtime::Loop& x_loop;
     ZkSession& x_session;
     const controller::MetadataCache& x_metadata;
     Hooks x_hooks;
-    MemoryFiles x_files;
+    MemoryFiles x_files{[this] { stored(); }};
     replica::EpochGate x_gate;
     std::optional<controller::BrokerMemory> x_memory;
     controller::HighestNumbers x_in_logs;  // at the start
@@ -82,9 +85,11 @@ class HistoryWatch {
     std::function<void()> x_on_ready;
     std::shared_ptr<Round> x_round;                    // null between rounds
     std::vector<std::function<void(bool)>> x_waiting;  // for the next round
-    bool x_is_outdated = false;  // something has changed since the last round began
+    bool x_is_outdated = false;     // something has changed since the last round began
+    bool x_is_unconfirmed = false;  // a directory has stored a memory since then
     Instant x_last_round;
     runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::server

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -22,10 +23,10 @@ Result<std::optional<controller::BrokerMemory>> MemoryFiles::open(
     const std::vector<log::LogDirectory*>& directories) {
     std::optional<controller::BrokerMemory> latest;
     for (log::LogDirectory* directory : directories) {
+        x_copies.push_back({.directory = directory});
         if (!directory->online()) {
             continue;
         }
-        x_copies.push_back({.directory = directory});
         const std::string path = runtime::join_path(directory->path(), kMemoryFile);
         const auto memory = read_memory(directory->runtime().files, path);
         if (!memory && memory.error().code == Errc::unsupported) {
@@ -37,6 +38,7 @@ Result<std::optional<controller::BrokerMemory>> MemoryFiles::open(
             log_warning("broker", "{}: {}; the file is ignored and written again", path,
                         memory.error().message);
         }
+        x_copies.back().stored_write = memory ? memory->write : 0;
         // A directory that has lost its meta.properties may come from another cluster.
         if (memory &&
             memory->cluster_id == directory->meta().cluster_id.value_or(memory->cluster_id) &&
@@ -48,15 +50,40 @@ Result<std::optional<controller::BrokerMemory>> MemoryFiles::open(
 }
 
 void MemoryFiles::store(const controller::BrokerMemory& memory) {
-    x_bytes = controller::encode(memory);
+    x_memory = memory;
     ++x_generation;
     for (Copy& copy : x_copies) {
         write(copy);
     }
 }
 
+std::vector<std::int64_t> MemoryFiles::stored_writes() const {
+    return to_vector<std::int64_t>(x_copies, &Copy::stored_write);
+}
+
+void MemoryFiles::distrust(std::size_t index) {
+    Copy& copy = x_copies.at(index);
+    const std::vector<log::PartitionLog*> logs = copy.directory->all();
+    if (logs.empty() || std::exchange(copy.awaits_suspects, true)) {
+        return;
+    }
+    log_warning("log",
+                "log directory {} has gone back in time, as after a restore from a snapshot: its "
+                "{} is missing or older than the coordinators know. Its logs may lack acknowledged "
+                "records, and are compared with their replicas",
+                copy.directory->path(), kMemoryFile);
+    for (log::PartitionLog* log : logs) {
+        log->set_suspect(true);
+    }
+    copy.directory->save_checkpoints(x_life.guard([this, &copy] {
+        copy.awaits_suspects = false;
+        write(copy);
+    }));
+}
+
 void MemoryFiles::write(Copy& copy) {
-    if (copy.is_writing || copy.begun == x_generation || !copy.directory->online()) {
+    if (copy.is_writing || copy.awaits_suspects || copy.begun == x_generation ||
+        !copy.directory->online()) {
         return;
     }
     copy.begun = x_generation;
@@ -66,15 +93,19 @@ void MemoryFiles::write(Copy& copy) {
     runtime.disk.submit_to(
         copy.directory->threads().background,
         [files = &runtime.files, path = runtime::join_path(copy.directory->path(), kMemoryFile),
-         bytes = x_bytes, status] { *status = files->replace_file(path, bytes); },
-        x_life.guard([this, &copy, status] { written(copy, *status); }));
+         bytes = controller::encode(x_memory),
+         status] { *status = files->replace_file(path, bytes); },
+        x_life.guard(
+            [this, &copy, number = x_memory.write, status] { written(copy, number, *status); }));
 }
 
 // A full disk can still serve its records, so a lack of room only leaves the older copy in place.
-void MemoryFiles::written(Copy& copy, const Status& status) {
+void MemoryFiles::written(Copy& copy, std::int64_t number, const Status& status) {
     copy.is_writing = false;
     if (status) {
         x_stored = std::max(x_stored, copy.begun);
+        copy.stored_write = number;
+        x_on_stored();
     } else if (status.error().code != Errc::disk_full && status.error().code != Errc::busy) {
         copy.directory->take_offline(status.error());
     }

@@ -17,11 +17,18 @@ inline constexpr std::string_view kMemoryFile = "millrace-history";
 
 class MemoryFiles {
  public:
+    // on_stored is called whenever a directory has stored a memory.
+    explicit MemoryFiles(std::function<void()> on_stored) : x_on_stored(std::move(on_stored)) {}
+
     // Returns the latest copy, if there is one. A damaged copy is skipped with a warning. Blocks.
     // The directories outlive this object. Errors: unsupported.
     Result<std::optional<controller::BrokerMemory>> open(
         const std::vector<log::LogDirectory*>& directories);
     void store(const controller::BrokerMemory& memory);
+    // See HistoryInput::stored.
+    std::vector<std::int64_t> stored_writes() const;
+    // Makes the logs of a directory suspect. Its copy is the evidence, and stays until that is stored.
+    void distrust(std::size_t index);
     // Calls then when one directory has the last memory, or when none could store it.
     void when_stored(std::function<void()> then);
     // Calls then when no write is under way.
@@ -32,13 +39,16 @@ class MemoryFiles {
         log::LogDirectory* directory = nullptr;
         std::uint64_t begun = 0;  // the generation of its last write
         bool is_writing = false;
+        bool awaits_suspects = false;
+        std::int64_t stored_write = 0;
     };
     void write(Copy& copy);
-    void written(Copy& copy, const Status& status);
+    void written(Copy& copy, std::int64_t number, const Status& status);
     void tell_waiting();
 
     std::vector<Copy> x_copies;
-    Bytes x_bytes;
+    std::function<void()> x_on_stored;
+    controller::BrokerMemory x_memory;
     std::uint64_t x_generation = 0;
     std::uint64_t x_stored = 0;  // the highest generation that a directory has
     std::multimap<std::uint64_t, std::function<void()>> x_waiting;  // by the generation needed

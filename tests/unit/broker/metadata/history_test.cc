@@ -92,6 +92,28 @@ TEST_CASE("without a restore, a round writes only its own record") {
     REQUIRE(rounds.run(1) == Restore::none);
 }
 
+TEST_CASE("a log directory is old if it lacks a number that it is known to have stored") {
+    using Indexes = std::vector<std::size_t>;
+    Rounds rounds;
+    const auto old_of = [&](std::vector<std::int64_t> stored) {
+        return rounds.plan(1, {.stored = std::move(stored)})->old_directories;
+    };
+    rounds.run(1, {.stored = {0, 0}});
+    REQUIRE(old_of({0, 0}).empty());  // a crash before the files were written
+    rounds.run(1, {.stored = {1, 1}});
+    rounds.run(1, {.stored = {2, 1}});  // the second disk is full
+    rounds.run(2, {.stored = {0}});
+    REQUIRE(old_of({2, 1}).empty());
+    REQUIRE(old_of({3, 3}).empty());
+    REQUIRE(old_of({1, 1}) == Indexes{0});
+    REQUIRE(old_of({2, 0}) == Indexes{1});
+    REQUIRE(old_of({1}).empty());  // the first one has left log.dirs
+    rounds.run(1, {.stored = {1, 0}});
+    REQUIRE(old_of({1, 0}) == Indexes{0, 1});
+    rounds.run(1, {.stored = {900, 900}});  // files of another cluster
+    REQUIRE(old_of({6, 6}).empty());
+}
+
 TEST_CASE("after a restore one multi raises all numbers, holds retention and ends the term") {
     Rounds rounds;
     rounds.zk.put(kDefaults, encode_config({{"log.retention.ms", "5"}}));
