@@ -163,6 +163,12 @@ PartitionState ClusterState::lifted(const PartitionInfo& partition, PartitionSta
     }
     next.leader_epoch = std::max({next.leader_epoch, partition.epoch_floor,
                                   waits ? floors.waiting_epoch : floors.leader_epoch});
+    if (partition.state) {
+        // A link raises the topic's floor before it gives records up on an order.
+        const bool gives_up =
+            partition.is_unclean(next) || partition.state->leader_epoch < partition.epoch_floor;
+        next.unclean_epoch = gives_up ? next.leader_epoch : partition.state->last_unclean_epoch();
+    }
     return next;
 }
 
@@ -173,6 +179,12 @@ bool ClusterState::has_restarted(std::int32_t broker_id, const PartitionInfo& pa
 
 std::vector<std::int32_t> PartitionInfo::missing_replicas() const {
     return is_compared() ? comparison->missing() : std::vector<std::int32_t>{};
+}
+
+bool PartitionInfo::is_unclean(const PartitionState& next) const {
+    return state && next.leader != kNoLeader &&
+           (!missing_replicas().empty() || (next.recovery == LeaderRecoveryState::recovering &&
+                                            std::ranges::count(state->isr, next.leader) == 0));
 }
 
 LogComparison* ClusterState::comparison(const kafka::TopicPartition& at) {

@@ -50,6 +50,8 @@ struct PartitionInfo {
     }
     // The replicas without which the comparison in the present leader epoch cannot elect cleanly.
     std::vector<std::int32_t> missing_replicas() const;
+    // Whether the next state elects a leader that may lack committed records.
+    bool is_unclean(const PartitionState& next) const;
 };
 
 // A topic whose writes are refused so often in a row no longer keeps a restarted broker waiting.

@@ -85,6 +85,15 @@ std::optional<ErrorCode> IsrRequests::change_isr(std::int32_t broker_id, const s
     if (change.leader_epoch < state.leader_epoch) {
         return ErrorCode::fenced_leader_epoch;
     }
+    // A follower has committed records that the leader lacks. In an epoch without a leader the logs
+    // are compared. Other controllers refuse this request for its partition epoch.
+    if (change.isr.empty() && change.partition_epoch < 0 && state.leader != kNoLeader &&
+        state.leader != broker_id && contains(partition.assignment.replicas, broker_id)) {
+        PartitionState next = renewed_state(state, x_context.election_input(*topic, partition));
+        next.leader = kNoLeader;
+        writes.emplace_back(change.partition, std::move(next));
+        return std::nullopt;
+    }
     if (are_same(change.isr, state.isr)) {
         return ErrorCode::none;
     }

@@ -194,9 +194,7 @@ void PartitionStates::state_written(const std::string& name, std::int32_t number
         if (!missing.empty()) {
             x_context.effects.emplace_back(GaveUpReplicas{at, missing, state.leader});
         }
-        x_unclean_elections +=
-            !missing.empty() || (state.recovery == LeaderRecoveryState::recovering &&
-                                 std::ranges::count(partition.state->isr, state.leader) == 0);
+        x_unclean_elections += partition.is_unclean(state);
     }
     partition.comparison.reset();
     state.partition_epoch = partition.state ? partition.state->partition_epoch + 1 : 0;

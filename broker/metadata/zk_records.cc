@@ -335,6 +335,9 @@ Bytes encode(const PartitionState& record) {
     if (record.recovery != LeaderRecoveryState::recovered) {
         json["leader_recovery_state"] = static_cast<int>(record.recovery);
     }
+    if (record.unclean_epoch >= 0) {
+        json["millrace_unclean_epoch"] = record.unclean_epoch;
+    }
     return dump(json);
 }
 
@@ -356,6 +359,7 @@ Result<PartitionState> decode_partition_state(BytesView bytes, std::int32_t node
     if (int32(json, "leader_recovery_state").value_or(0) == 1) {
         state.recovery = LeaderRecoveryState::recovering;
     }
+    state.unclean_epoch = std::max(int32(json, "millrace_unclean_epoch").value_or(-1), -1);
     state.partition_epoch = node_version;
     return state;
 }

@@ -114,7 +114,14 @@ struct PartitionState {
     std::vector<std::int32_t> isr;
     LeaderRecoveryState recovery = LeaderRecoveryState::recovered;
     std::int32_t partition_epoch = 0;
+    // The leader epoch of the last unclean election, for followers that have missed it. Kafka's
+    // controller drops this field, and leaves only `recovery` until the ISR grows.
+    std::int32_t unclean_epoch = -1;
 
+    std::int32_t last_unclean_epoch() const {
+        return unclean_epoch < 0 && recovery == LeaderRecoveryState::recovering ? leader_epoch
+                                                                                : unclean_epoch;
+    }
     bool operator==(const PartitionState&) const = default;
 };
 Bytes encode(const PartitionState& record);

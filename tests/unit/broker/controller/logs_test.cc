@@ -322,6 +322,47 @@ TEST_CASE("an unclean election ends the wait of a suspect that has lost a whole 
     REQUIRE(cluster.elected() == Ids{3});
 }
 
+TEST_CASE("an election that gives replicas up stays known in later leader epochs") {
+    const std::int32_t heir = GENERATE(1, 2);  // a suspect member of the ISR, or no member
+    Outage cluster({1});
+    cluster.logs = {{heir, {1}}, {3, {1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    cluster.kill(heir == 1 ? 2 : 1);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() == -1);
+    cluster.active()->take(cluster.active()->controller.elect_leaders(
+        ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{heir});
+    const std::int32_t epoch = cluster.zk.state("t", 0)->leader_epoch;
+    cluster.kill(heir);
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader_epoch > epoch);
+    REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() == epoch);
+}
+
+TEST_CASE("a follower that asks for a comparison leads only if it has the leader's log and more") {
+    const bool has_diverged = GENERATE(false, true);
+    Outage cluster({1});
+    cluster.logs = {{1, has_diverged ? Ids{1, 5} : Ids{1}}, {2, {1, 1, 1}}, {3, {1}}};
+    cluster.restart_replicas();
+    cluster.kill(2);
+    REQUIRE(cluster.elected() == Ids{1});
+    cluster.start(2);
+    REQUIRE(cluster.elected() == Ids{1});
+    Host& host = *cluster.active();
+    kafka::AlterPartitionRequest request;
+    request.broker_id = 2;
+    request.broker_epoch = host.controller.state().brokers.at(2).epoch;
+    request.topics.emplace_back().topic_id = host.controller.state().topic("t")->record.id;
+    auto& asked = request.topics[0].partitions.emplace_back();
+    asked.leader_epoch = cluster.zk.state("t", 0)->leader_epoch;
+    asked.partition_epoch = -1;
+    host.take(host.controller.alter_partition(ControlToken(1), request));
+    REQUIRE(cluster.elected() == Ids{has_diverged ? 1 : 2});
+    REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() == -1);
+}
+
 TEST_CASE("a suspect that has lost all that retention had left gives way to a longer log") {
     const bool is_last = GENERATE(true, false);
     Outage cluster(is_last ? Ids{1} : Ids{1, 2});
