@@ -9,6 +9,7 @@
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/handshake.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::replica {
 
@@ -21,8 +22,18 @@ constexpr Duration kThrottledFor = 100ms;     // before the rate is looked at ag
 constexpr Duration kPreparationPause = 2ms;   // while a log reads the end of its active segment
 // Partitions that join the session with one request, which the leader serves in one turn.
 constexpr std::size_t kJoiningMax = 1'000;
+constexpr Duration kFullDiskAbsence = 10s;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
+
+log::SpaceUse space_use_of(const Partition& partition, std::int32_t broker_id) {
+    const Leadership& leadership = partition.leadership();
+    const bool is_added = std::ranges::count(leadership.adding, broker_id) > 0 &&
+                          std::ranges::count(leadership.isr, broker_id) == 0;
+    return is_added || partition.log().config().mirror == log::MirrorRole::restoring
+               ? log::SpaceUse::bulk
+               : log::SpaceUse::follower;
+}
 
 }  // namespace
 
@@ -48,6 +59,13 @@ void Fetcher::follow(const kafka::TopicPartition& id) {
         .core = fresh,
         .is_behind = std::ranges::count(partition->leadership().isr, x_options.broker_id) == 0,
         .is_listed = entry.second.is_listed};
+    // After a hand-over it has all records. Back in the ISR, it would hold up the next ones.
+    if (const log::PartitionLog& log = partition->log();
+        entry.second.is_behind && log.gate().space()->level() == log::SpaceLevel::exhausted &&
+        std::ssize(partition->leadership().isr) >= log.config().in_sync_min &&
+        !kafka::is_internal_topic(id.topic)) {
+        entry.second.core.failed(x_runtime.loop.now() + kFullDiskAbsence);
+    }
     entry.second.watcher =
         std::make_unique<Partition::Watcher>(*partition, News::stored, [this, &entry] {
             list(entry);
@@ -192,7 +210,8 @@ void Fetcher::want(Entry& entry, Partition& partition) {
                                                    : followed.core.ready_at();
     if (ready_at > now) {
         postpone(entry, ready_at);
-    } else if (followed.asks_range || followed.is_behind || !partition.is_stored()) {
+    } else if (followed.asks_range || followed.is_behind || followed.refused_bytes > 0 ||
+               !partition.is_stored()) {
         list(entry);
     }
     if (ready_at > now || followed.asks_range) {
@@ -215,7 +234,13 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
     wanted.position.last_fetched_epoch = log.epochs().latest();
     wanted.position.log_start_offset = log.log_start_offset();
-    wanted.position.partition_max_bytes = x_options.limits.partition_max;
+    if (followed.refused_bytes > 0 &&
+        log.gate().space()->check(space_use_of(partition, x_options.broker_id),
+                                  followed.refused_bytes)) {
+        followed.refused_bytes = 0;
+    }
+    wanted.position.partition_max_bytes =
+        followed.refused_bytes > 0 ? 1 : x_options.limits.partition_max;
     x_session.want(id, wanted);
 }
 
@@ -369,7 +394,8 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
                   kafka::name_of(error));
     }
     const Follower::Step step = found->second.core.answered(
-        {error, diverging}, {found->second.offset, partition->log().end_of_epoch(diverging.epoch)},
+        {error, diverging, answer.high_watermark, answer.log_start_offset},
+        {found->second.offset, partition->log().end_of_epoch(diverging.epoch)},
         x_runtime.loop.now());
     if (std::holds_alternative<Follower::Append>(step)) {
         append(*found, *partition, answer);
@@ -381,7 +407,14 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
 
 void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
-    const BytesView sent = answer.records.bytes;
+    std::size_t& refused_bytes = entry.second.refused_bytes;
+    if (refused_bytes == 0 && !answer.records.bytes.empty() &&
+        !partition.log().gate().has_room_for(answer.records.bytes,
+                                             space_use_of(partition, x_options.broker_id))) {
+        refused_bytes = answer.records.bytes.size();
+    }
+    // Retention needs the leader's high watermark and log start to make room.
+    const BytesView sent = refused_bytes > 0 ? BytesView() : BytesView(answer.records.bytes);
     if (!sent.empty() && !partition.log().gate().prepare()) {
         entry.second.awaits_log = true;  // the records are fetched again
         return;
@@ -398,7 +431,8 @@ void Fetcher::append(Entry& entry, Partition& partition,
         entry.second.core.failed(x_runtime.loop.now());
         return;
     }
-    entry.second.core.appended();
+    refused_bytes > 0 ? entry.second.core.failed(x_runtime.loop.now())
+                      : entry.second.core.appended();
     entry.second.is_behind = answer.high_watermark > partition.log().log_end_offset();
     entry.second.has_backlog =
         entry.second.is_behind || std::ssize(records) > x_options.limits.partition_max / 2;
@@ -411,7 +445,14 @@ void Fetcher::append(Entry& entry, Partition& partition,
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
     log::PartitionLog& log = partition.log();
     if (const auto* cut = std::get_if<Follower::Cut>(&step)) {
-        truncate(entry, log, cut->end);
+        cut_if_permitted(entry, partition, *cut);
+    } else if (partition.kept_records() > 0 &&
+               (std::holds_alternative<Follower::StartAt>(step) ||
+                std::holds_alternative<Follower::StartFromBucket>(step))) {
+        // The leader has deleted other records at these offsets.
+        cut_if_permitted(
+            entry, partition,
+            {.end = partition.divergent_tail()->kept_from(), .leader_committed = log::kNoLimit});
     } else if (const auto* start = std::get_if<Follower::StartAt>(&step)) {
         log_info("replica", "{}: starts anew at {}, where the log of broker {} begins",
                  entry.first.to_string(), start->offset, x_options.leader_id);
@@ -430,22 +471,25 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
     }
 }
 
+void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut) {
+    std::unique_ptr<DivergentTail>& tail = partition.divergent_tail();
+    if (tail == nullptr) {
+        tail = std::make_unique<DivergentTail>(partition, x_replicas);
+    }
+    if (const auto new_end = tail->permit(cut, x_options.inquire)) {
+        truncate(entry, partition.log(), *new_end);
+    } else {
+        entry.second.core.failed(tail->retry_at());
+    }
+}
+
 void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
     const auto report = [id = entry.first, leader = x_options.leader_id, new_end,
-                         end = log.log_end_offset(),
-                         committed = log.config().mirror == log::MirrorRole::none
-                                         ? log.high_watermark()
-                                         : 0] {
+                         end = log.log_end_offset()] {
         // A former leader that wrote nothing only forgets its epoch.
         if (new_end < end) {
             log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
                      id.to_string(), end, new_end, leader);
-        }
-        if (new_end < committed) {
-            log_error("replica",
-                      "{}: the committed offsets {} to {} are lost: broker {} leads without them, "
-                      "after an unclean election or the loss of its data",
-                      id.to_string(), new_end, committed - 1, leader);
         }
     };
     // A cut at damage waits for the repair; a disk error takes the directory offline.
@@ -454,17 +498,6 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
             found->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
         }
     });
-    // After a restore of the coordinators, a stale replica may lead and this log be the true one.
-    if (new_end < log.high_watermark() && log.config().is_retention_held) {
-        log_limited(
-            LogLevel::error, "replica", x_runtime.loop.now(),
-            "{}: broker {} leads without the committed offsets {} to {}. This replica keeps them "
-            "and stays out of sync while millrace.retention.hold is true. To serve them, stop "
-            "that broker and run an unclean election; to discard them, end the hold",
-            entry.first.to_string(), x_options.leader_id, new_end, log.high_watermark() - 1);
-        pause();
-        return;
-    }
     // The cut of a mirror is no loss, but compaction may have removed values that only the records
     // behind it supersede. The leader has them, or gets them again from the source.
     if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 
+#include "broker/replica/divergent_tail.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/leader_session.h"
 #include "broker/replica/replica_set.h"
@@ -43,6 +44,7 @@ class Fetcher {
         kafka::BrokerProtocol protocol;
         Throttle& throttle;
         kafka::ClientOptions client = {};  // what connections start from: TLS and login
+        ElectionInquiry inquire = nullptr;
     };
     // All references outlive the fetcher.
     Fetcher(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);
@@ -63,11 +65,12 @@ class Fetcher {
         std::int32_t leader_epoch = -1;
         bool asks_range = false;
         bool is_released = false;
-        bool awaits_log = false;       // until AppendGate::prepare is true
-        bool is_behind = true;         // the leader has committed more
-        bool has_backlog = false;      // it is behind, or its last response was nearly full
-        bool is_listed = false;        // in x_listed
-        Instant postponed_until = {};  // its valid entry in x_postponed
+        bool awaits_log = false;        // until AppendGate::prepare is true
+        bool is_behind = true;          // the leader has committed more
+        bool has_backlog = false;       // it is behind, or its last response was nearly full
+        bool is_listed = false;         // in x_listed
+        std::size_t refused_bytes = 0;  // of the records for which the disk had no room
+        Instant postponed_until = {};   // its valid entry in x_postponed
         std::unique_ptr<Partition::Watcher> watcher = nullptr;
     };
     using Entry = std::pair<const kafka::TopicPartition, Followed>;
@@ -94,6 +97,7 @@ class Fetcher {
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
+    void cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut);
     void truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end);
     void ask_range(Entry& entry, bool with_local_start);
     void range_answered(const kafka::TopicPartition& id, std::int32_t leader_epoch,

@@ -41,7 +41,7 @@ Follower::Step Follower::answered(const Answer& answer, const OwnLog& own, Insta
     if (own.same_epoch.epoch >= 0) {
         end = std::min(end, own.same_epoch.end_offset);
     }
-    return Cut{end};
+    return Cut{end, answer.diverging.end_offset, answer.high_watermark, answer.log_start};
 }
 
 BytesView Follower::trusted(BytesView records, std::int32_t latest_epoch) {
@@ -75,6 +75,35 @@ Follower::Step Follower::range_known(const Range& leader, std::int64_t own_end, 
     }
     failed(now);  // it was out of range, and is in it now
     return Pause{};
+}
+
+TailVerdict judge_tail(const Tail& tail, const std::optional<PastElections>& elections) {
+    const bool is_committed = tail.first < tail.high_watermark;
+    // An unclean election takes this replica out of the ISR, so a normal failover needs no inquiry.
+    if (tail.first >= tail.end || (tail.is_in_sync && !is_committed)) {
+        return TailVerdict::truncate;
+    }
+    const TailVerdict give_up =
+        is_committed && tail.is_held ? TailVerdict::hold : TailVerdict::set_aside;
+    // The leader of a mirror has cut its log on an order, or copies the records again.
+    if (tail.is_mirror) {
+        return is_committed ? give_up : TailVerdict::truncate;
+    }
+    if (!elections) {
+        return TailVerdict::inquire;
+    }
+    // After a crash the high watermark is behind, so all that an unclean election costs is saved.
+    const bool was_unclean = elections->unclean_epoch > tail.last_epoch;
+    if (!was_unclean && !is_committed) {
+        // A leader can have lost records only in a restart, which takes an epoch of its own.
+        const bool is_in_doubt = tail.has_crashed && elections->leader_epoch - 1 > tail.last_epoch;
+        return is_in_doubt ? TailVerdict::offer : TailVerdict::truncate;
+    }
+    if (was_unclean || elections->allows_unclean || elections->may_be_forgotten ||
+        tail.may_be_compacted) {
+        return give_up;
+    }
+    return TailVerdict::keep;
 }
 
 }  // namespace millrace::broker::replica

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 
 #include "broker/log/format/leader_epochs.h"
@@ -18,6 +19,9 @@ class Follower {
     struct Append {};  // what the answer carries
     struct Cut {       // everything from this offset on differs, or may
         std::int64_t end = 0;
+        std::int64_t leader_epoch_end = -1;  // where the last shared epoch ends on the leader
+        std::int64_t leader_committed = -1;
+        std::int64_t leader_start = -1;
     };
     struct StartAt {  // the leader has nothing of what is here: begin again there
         std::int64_t offset = 0;
@@ -36,6 +40,8 @@ class Follower {
         kafka::ErrorCode error = kafka::ErrorCode::none;
         log::EpochEnd
             diverging;  // the epoch fetched last, or the one before it, ends there; epoch -1: no divergence
+        std::int64_t high_watermark = -1;
+        std::int64_t log_start = -1;
     };
     struct OwnLog {
         std::int64_t end = 0;
@@ -67,5 +73,34 @@ class Follower {
     Backoff x_backoff;
     bool x_doubts = false;  // the last records were refused whole
 };
+
+// The records that a cut would remove.
+struct Tail {
+    std::int64_t first = 0;
+    std::int64_t high_watermark = 0;  // as far as this replica knows
+    std::int64_t end = 0;
+    std::int32_t last_epoch = -1;
+    bool is_in_sync = false;
+    bool has_crashed = false;  // so the high watermark may be that of an old checkpoint
+    bool is_mirror = false;
+    bool is_held = false;  // millrace.retention.hold
+    // The leader may lack their epoch only because compaction has left no record of it.
+    bool may_be_compacted = false;
+};
+struct PastElections {
+    std::int32_t leader_epoch = -1;   // of the state that was read
+    std::int32_t unclean_epoch = -1;  // of the last unclean election that is known
+    bool allows_unclean = false;      // unclean.leader.election.enable
+    bool may_be_forgotten = false;  // Kafka's controller would have dropped the mark of one by now
+};
+enum class TailVerdict : std::uint8_t {
+    inquire,  // it depends on the elections
+    truncate,
+    offer,  // they are set aside unless a comparison of the logs elects this replica
+    set_aside,
+    hold,  // they were given up, and are set aside when the hold ends
+    keep   // the leader has lost them by accident
+};
+TailVerdict judge_tail(const Tail& tail, const std::optional<PastElections>& elections);
 
 }  // namespace millrace::broker::replica

@@ -12,12 +12,12 @@ constexpr Duration kHandOverCheckInterval = 200ms;
 
 }  // namespace
 
-void HandOver::begin(Partition& partition) {
+void HandOver::begin(Partition& partition, std::string_view reason) {
     if (!partition.leads() || x_pending.contains(partition.id())) {
         return;
     }
-    log_warning("replica", "{}: this broker gives up the leadership, because its log is damaged",
-                partition.id().to_string());
+    log_warning("replica", "{}: this broker gives up the leadership, because {}",
+                partition.id().to_string(), reason);
     partition.set_handing_over(true);
     x_pending[partition.id()] = {.deadline = x_loop.now() + kHandOverMax};
     if (x_pending.size() == 1) {

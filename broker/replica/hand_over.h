@@ -25,7 +25,7 @@ class HandOver {
 
     // Does nothing unless this broker leads the partition. If no other broker leads it after five
     // seconds, this one takes appends again.
-    void begin(Partition& partition);
+    void begin(Partition& partition, std::string_view reason = "its log is damaged");
 
  private:
     struct Pending {

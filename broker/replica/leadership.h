@@ -24,6 +24,7 @@ struct Leadership {
 };
 
 // An ISR that the leader wants to have (AlterPartition). The epochs are those of the state that it is to replace.
+// With only a leader epoch, it is a follower's request to compare the logs of the replicas.
 struct IsrProposal {
     std::int32_t leader_epoch = -1;
     std::int32_t partition_epoch = -1;

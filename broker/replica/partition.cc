@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/log/format/batch_header.h"
+#include "broker/replica/divergent_tail.h"
 
 namespace millrace::broker::replica {
 
@@ -37,6 +38,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
     x_log.durability().set_has_followers(leads() && leadership.replicas.size() > 1);
+    x_log.set_only_replica(leadership.replicas.size() == 1);
     if (is_new_epoch) {
         x_log.cancel_truncation();  // it was ordered by the leader of an earlier epoch
     }
@@ -62,6 +64,8 @@ Result<bool> Partition::apply(const Leadership& leadership) {
         }
     } else {
         x_log.set_suspect(false);  // from now on its log is what counts
+        x_tail.reset();
+        x_has_fresh_watermark = true;
         if (x_log.config().mirror == log::MirrorRole::none) {
             x_log.begin_leader_epoch(leadership.leader_epoch);
         }
@@ -116,7 +120,8 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
     if (x_is_handing_over) {
         log::AppendResult refused;
         refused.error = ErrorCode::not_leader_or_follower;
-        refused.message = "the leader has a damaged log and is handing over to another replica";
+        refused.message =
+            "the leader has a damaged log or a full disk, and is handing over to another replica";
         return refused;
     }
     if (!x_log.durability().is_settled()) {
@@ -221,6 +226,8 @@ void Partition::check_followers() {
 
 log::AppendResult Partition::append_fetched(BytesView records, std::int64_t leader_high_watermark,
                                             const SharedBytes& owner, std::size_t checked_bytes) {
+    x_tail.reset();
+    x_has_fresh_watermark = true;
     log::AppendResult result;
     if (!records.empty()) {
         // Records can be deleted up to the middle of a batch, which the leader sends whole: a log without records begins with it.
@@ -251,6 +258,10 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
     }
     raise_high_watermark(std::min(leader_high_watermark, x_log.log_end_offset()));
     return result;
+}
+
+std::int64_t Partition::kept_records() const {
+    return x_tail ? x_tail->kept_records() : 0;
 }
 
 Leader::Limits Partition::limits() const {

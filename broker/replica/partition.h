@@ -25,6 +25,7 @@ enum class Durability {
     page_cache,  // after the write, as Kafka does by default
 };
 
+class DivergentTail;
 class Partition;
 
 // What the partitions of one broker have in common.
@@ -138,6 +139,12 @@ class Partition {
     TopicMeter& meter() { return x_meter; }
     // Of a follower: records that its leader had committed at the last fetch and that are not here.
     std::int64_t follower_lag() const { return follows() ? x_follower_lag : 0; }
+    // Of a follower: committed offsets that it keeps although its leader lacks them.
+    std::int64_t kept_records() const;
+    // False until it has led or followed since the start.
+    bool has_fresh_watermark() const { return x_has_fresh_watermark; }
+    // Set by the fetcher when the log differs from the leader's, until it agrees again or leads.
+    std::unique_ptr<DivergentTail>& divergent_tail() { return x_tail; }
 
     class Watcher;
     // By a number that only grows: whoever comes while the others are told is told the next time.
@@ -180,6 +187,8 @@ class Partition {
     Leadership x_leadership;
     Leader x_leader;
     TopicMeter x_meter;
+    std::unique_ptr<DivergentTail> x_tail;
+    bool x_has_fresh_watermark = false;
     bool x_is_handing_over = false;
     bool x_is_deferred = false;  // it decides when the hold ends
     std::int64_t x_follower_lag = 0;

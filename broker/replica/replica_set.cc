@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "lib/runtime/count_down.h"
 
@@ -202,10 +203,13 @@ log::LogDirectory* ReplicaSet::directory_for(const kafka::TopicPartition& id) {
     if (preferred != x_preferred.end() && preferred->second->online()) {
         return preferred->second;
     }
+    const auto burden = [this](const log::LogDirectory* directory) {
+        return std::tuple(directory->oldest_write_age() > x_around.lag_max,
+                          directory->space().level, directory->log_count());
+    };
     log::LogDirectory* best = nullptr;
     for (log::LogDirectory* directory : x_directories) {
-        if (directory->online() &&
-            (best == nullptr || directory->log_count() < best->log_count())) {
+        if (directory->online() && (best == nullptr || burden(directory) < burden(best))) {
             best = directory;
         }
     }

@@ -56,6 +56,7 @@ class ReplicaSet {
     void set_bucket_gate(std::function<bool(const Partition&)> awaits) {
         x_around.awaits_bucket = std::move(awaits);
     }
+    const Surroundings& surroundings() const { return x_around; }
     Hold& hold() const { return *x_around.hold; }
     log::Mover& mover() { return x_mover; }
 

@@ -8,6 +8,7 @@ namespace {
 
 // Followers that stand still say nothing: the leader looks for them.
 constexpr Duration kFollowerCheckInterval = 1s;
+constexpr Duration kHangReportPause = 10s;
 
 // The partitions that one broker leads have numbers at regular distances, so their remainders alone would not spread them.
 std::int32_t fetcher_number(const kafka::TopicPartition& id, std::int32_t fetchers) {
@@ -43,12 +44,17 @@ void Replication::leader_changed(const Partition& partition) {
     const std::int32_t leader = partition.leadership().leader;
     const FetcherKey key{leader, runtime::parent_of(partition.log().directory()),
                          fetcher_number(partition.id(), x_options.fetchers)};
+    // A replica that fetches would be taken into the ISR again, and its leader would wait for it.
+    const bool hangs = x_disks.hangs(partition);
     // The partition may have moved to another log directory since it was last followed.
     for (auto at = x_fetchers.lower_bound({leader, {}});
          at != x_fetchers.end() && at->first.leader == leader; ++at) {
-        if (at->first != key) {
+        if (at->first != key || hangs) {
             at->second->release(partition.id());
         }
+    }
+    if (hangs) {
+        return;
     }
     std::unique_ptr<Fetcher>& fetcher = x_fetchers[key];
     if (fetcher == nullptr) {
@@ -62,7 +68,8 @@ void Replication::leader_changed(const Partition& partition) {
                              .limits = x_options.limits,
                              .protocol = x_options.protocol,
                              .throttle = x_throttles.follower,
-                             .client = x_options.client});
+                             .client = x_options.client,
+                             .inquire = x_options.inquire});
     }
     fetcher->follow(partition.id());
 }
@@ -83,8 +90,20 @@ void Replication::stop() {
 }
 
 void Replication::check_followers() {
+    const bool has_changed = !x_stopped && x_disks.check();
+    bool must_report = has_changed;
     for (Partition* partition : x_replicas.all()) {
+        if (has_changed) {
+            leader_changed(*partition);
+        }
+        // A follower may have joined the ISR since the disk began to hang.
+        must_report |= partition->leads() && x_disks.gives_up(*partition) &&
+                       x_runtime.loop.now() >= x_next_report;
         partition->check_followers();
+    }
+    if (must_report) {
+        x_next_report = x_runtime.loop.now() + kHangReportPause;
+        x_options.notify_controller();
     }
     x_timer = x_runtime.loop.run_after(kFollowerCheckInterval, [this] { check_followers(); });
 }

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "broker/replica/fetcher.h"
+#include "broker/replica/hung_disks.h"
 #include "broker/replica/isr_changes.h"
 #include "broker/replica/repairs.h"
 #include "broker/replica/throttle.h"
@@ -27,6 +28,7 @@ class Replication {
         kafka::BrokerProtocol protocol;
         Throttle::Window throttle_window;
         kafka::ClientOptions client = {};  // what connections start from: TLS and login
+        ElectionInquiry inquire = nullptr;
     };
     // All references outlive it.
     Replication(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);
@@ -36,6 +38,10 @@ class Replication {
 
     // The controller has named a leader: it is fetched from, unless it is this broker.
     void leader_changed(const Partition& partition);
+    // Whether the controller is to take this replica offline (hand_over.h, hung_disks.h).
+    bool gives_up(const Partition& partition) const {
+        return partition.can_hand_over() || x_disks.gives_up(partition);
+    }
     // Changes the number of fetchers for each leader and log directory.
     void set_fetchers(std::int32_t count);
     // Nothing is fetched any more: the logs are about to be closed.
@@ -62,8 +68,10 @@ class Replication {
     Options x_options;
     IsrChanges x_isr_changes;
     Throttles x_throttles;
+    HungDisks x_disks{x_replicas, x_options.notify_controller};
     std::map<FetcherKey, std::unique_ptr<Fetcher>> x_fetchers;
     std::optional<Repairs> x_repairs;
+    Instant x_next_report{};  // of a disk that still hangs
     bool x_stopped = false;
     runtime::TimerId x_timer = runtime::TimerId::none;
 };

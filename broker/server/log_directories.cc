@@ -43,6 +43,8 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
         options.acknowledges_unsynced = !settings().flush_before_ack;
         options.journal = settings().journal;
         options.direct_write_bytes = static_cast<std::size_t>(settings().direct_write_bytes);
+        options.scrub = {settings().scrub_interval_ms, settings().scrub_bytes_per_second};
+        options.reserve_bytes = settings().disk_reserve_bytes;
         options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!is_any_online()) {
@@ -142,6 +144,7 @@ void LogDirectories::start_cleaner() {
 
 void LogDirectories::settings_changed() {
     for (const auto& directory : x_directories) {
+        directory->set_reserve(settings().disk_reserve_bytes);
         directory->set_producer_id_expiration(settings().producer_id_expiration_ms);
     }
     if (x_cleaner != nullptr) {

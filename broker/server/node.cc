@@ -10,6 +10,7 @@
 #include "broker/cluster/stored_passwords.h"
 #include "broker/link/link_service.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/server/election_inquiry.h"
 #include "broker/server/exit_code.h"
 #include "broker/server/service_options.h"
 #include "broker/tier/tier_service.h"
@@ -214,15 +215,10 @@ void Node::session_ended() {
 }
 
 void Node::make_replicas() {
-    replica::Surroundings around{
-        .loop = x_runtime.loop,
-        .broker_id = broker_id(),
-        .durability = settings().flush_before_ack ? replica::Durability::synced
-                                                  : replica::Durability::page_cache,
-        .lag_max = settings().replica_lag_max,
-        .propose = [this](const replica::Partition& partition, const replica::IsrProposal& isr) {
-            x_replication->propose(partition, isr);
-        }};
+    replica::Surroundings around = replica_surroundings(settings(), broker_id(), x_runtime.loop);
+    around.propose = [this](const replica::Partition& partition, const replica::IsrProposal& isr) {
+        x_replication->propose(partition, isr);
+    };
     x_replicas = std::make_unique<replica::ReplicaSet>(directories(), std::move(around));
     x_replicas->mover().set_rate(settings().directory_move_throttle);
     replica::Replication::Options options = replication_options(settings(), broker_id());
@@ -231,6 +227,8 @@ void Node::make_replicas() {
     options.controller = [this] { return address_of(x_metadata.controller_id()); };
     options.notify_controller = [this] { x_session.notify_directory_failure(); };
     options.client = peer_client();
+    options.inquire =
+        election_inquiry(x_session, x_metadata, std::bind_front(&Node::topic_settings, this));
     x_replication =
         std::make_unique<replica::Replication>(x_runtime, *x_replicas, std::move(options));
 }

@@ -4,6 +4,15 @@
 
 namespace millrace::broker::server {
 
+replica::Surroundings replica_surroundings(const settings::BrokerSettings& settings,
+                                           std::int32_t broker_id, runtime::Loop& loop) {
+    return {.loop = loop,
+            .broker_id = broker_id,
+            .durability = settings.flush_before_ack ? replica::Durability::synced
+                                                    : replica::Durability::page_cache,
+            .lag_max = settings.replica_lag_max};
+}
+
 replica::Replication::Options replication_options(const settings::BrokerSettings& settings,
                                                   std::int32_t broker_id) {
     replica::Replication::Options options;

@@ -8,6 +8,8 @@
 
 namespace millrace::broker::server {
 
+replica::Surroundings replica_surroundings(const settings::BrokerSettings& settings,
+                                           std::int32_t broker_id, runtime::Loop& loop);
 replica::Replication::Options replication_options(const settings::BrokerSettings& settings,
                                                   std::int32_t broker_id);
 ControllerDriverOptions controller_options(const settings::BrokerSettings& settings,

@@ -102,7 +102,7 @@ bool stays_without_log(Services& services, const kafka::TopicPartition& id,
         if (state.leader_epoch > 0) {
             log_warning("replica",
                         "{}: this broker was made leader and begins with an empty log; if the "
-                        "partition had records, the replicas that drop them log an error",
+                        "partition had records, the replicas that have them log an error",
                         id.to_string());
         }
         return false;
@@ -168,7 +168,8 @@ bool is_admitted(Services& services, const kafka::TopicPartition& id,
         return true;
     }
     const bool leads_others = state.leader == services.broker_id && state.replicas.size() > 1;
-    const bool has_crashed = !services.replicas.mover().directory_of(id)->was_clean();
+    const bool has_crashed =
+        held->log().is_suspect() || !services.replicas.mover().directory_of(id)->was_clean();
     return services.admits(*held,
                            {.leader_epoch = state.leader_epoch,
                             .controller_epoch = services.controller_epoch,
@@ -225,7 +226,8 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     }
     follow_leadership(services, **partition, *begins);
     // This error makes the controller elect another replica (replica/hand_over.h).
-    return (*partition)->can_hand_over() ? ErrorCode::kafka_storage_error : ErrorCode::none;
+    return services.replication.gives_up(**partition) ? ErrorCode::kafka_storage_error
+                                                      : ErrorCode::none;
 }
 
 // The settings entities of topics of which this broker holds nothing yet.

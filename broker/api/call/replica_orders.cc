@@ -11,7 +11,7 @@ constexpr std::size_t kOrdersPerTurn = 200;
 constexpr Duration kOrderRetryPause = 10ms;
 constexpr Duration kOrderRetriesEndAfter = 10s;
 // The longest wait for the directories of one turn's partitions. Once a wait has run out, the later
-// ones are short. The response waits for deletions without a limit; see conclude.
+// ones are short. The response waits for deletions until their disk hangs; see conclude.
 constexpr Duration kFolderWaitMax = 1s;
 constexpr Duration kDeletionWaitMax = 10s;
 constexpr Duration kSlowDiskWait = 50ms;
@@ -82,6 +82,19 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
         }
     }
 
+    // The controller's next requests, which move the leaderships off a disk that hangs, wait for this
+    // response. A log that a crash brings back is not assigned any more, and is not served.
+    bool is_left_queued(const kafka::TopicPartition& id) const {
+        const Duration lag_max = x_replicas.surroundings().lag_max;
+        return std::ranges::any_of(
+            x_replicas.directories(), [&](const log::LogDirectory* directory) {
+                const Duration age = directory->ledger()->is_stalled()
+                                         ? x_loop.now() - x_started
+                                         : directory->oldest_write_age();
+                return directory->online() && directory->is_changing(id) && age > lag_max;
+            });
+    }
+
     // Whether a deletion waits for changes to the partition's directories, on disks that are online.
     bool is_deleting(std::size_t index) const {
         const kafka::TopicPartition& id = x_orders.partitions[index];
@@ -89,7 +102,7 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
             return !directory->online() && directory->is_changing(id);
         };
         return std::ranges::binary_search(x_orders.deletions, index) &&
-               x_replicas.is_changing(id) &&
+               x_replicas.is_changing(id) && !is_left_queued(id) &&
                std::ranges::none_of(x_replicas.directories(), has_failed);
     }
 
@@ -104,7 +117,8 @@ class OrderRun : public std::enable_shared_from_this<OrderRun> {
         }
         if (x_online == count_online()) {
             for (const std::size_t index : x_orders.deletions) {
-                if (x_replicas.is_changing(x_orders.partitions[index])) {
+                if (x_replicas.is_changing(x_orders.partitions[index]) &&
+                    !is_left_queued(x_orders.partitions[index])) {
                     x_errors[index] = kafka::ErrorCode::kafka_storage_error;
                 }
             }

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/file_names.h"
+#include "broker/log/partition/tail_copy.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
 
@@ -18,13 +20,14 @@ struct Piece {
     std::int64_t base_offset = 0;
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
+    SpaceClaim* room = nullptr;  // null while the log is loading
 };
 
 // Tools stop reading a file at the first damage, and Apache Kafka cuts the file there when it loads
 // the directory. So a new piece begins at the first intact batch behind each damaged stretch.
 Result<std::vector<Piece>> split_at_damage(Segment& segment, std::uint64_t position,
                                            std::int64_t offset_limit) {
-    const auto file = TRY(segment.file());
+    const auto& file = segment.log_file();
     std::vector<Piece> pieces{{segment.base_offset(), position, segment.size()}};
     while (pieces.size() < kPiecesMax) {
         BatchCursor cursor = TRY(segment.cursor(pieces.back().begin, kCopyBytes));
@@ -52,12 +55,12 @@ Result<std::vector<Piece>> split_at_damage(Segment& segment, std::uint64_t posit
 
 Status copy_piece(runtime::FileSystem& files, Segment& segment, const Piece& piece,
                   const std::string& path) {
-    const auto source = TRY(segment.file());
     const auto copy = TRY(files.open(path, runtime::OpenMode::create_new));
     Bytes bytes;
     for (std::uint64_t at = piece.begin; at < piece.end; at += kCopyBytes) {
         bytes.resize(std::min(kCopyBytes, piece.end - at));
-        bytes.resize(TRY(source->read_at(at, bytes)));
+        bytes.resize(TRY(read_past_damage(*segment.log_file(), at, bytes)));
+        TRY(piece.room == nullptr ? Status{} : piece.room->spend(bytes.size()));
         TRY(copy->write_at(at - piece.begin, bytes));
     }
     return copy->sync_data();
@@ -122,7 +125,8 @@ Status copy_kept_part(LogParts& log, Segment& segment, std::uint64_t position) {
 Status move_segment(LogParts& log, Segment& segment, const std::string& folder) {
     runtime::FileSystem& files = log.context().files;
     segment.log_file()->close();
-    TRY(files.rename(segment.path(kLogSuffix), stray_segment_path(folder, segment.base_offset())));
+    TRY(ignore_missing(
+        files.rename(segment.path(kLogSuffix), stray_segment_path(folder, segment.base_offset()))));
     TRY(files.sync_directory(folder));
     TRY(files.rename(swap_path(segment), segment.path(kLogSuffix)));
     return files.sync_directory(log.directory());
@@ -136,7 +140,8 @@ Result<bool> copy_either_part(LogParts& log, SegmentSet::Iterator at, std::uint6
     const auto next = std::next(at);
     const std::int64_t limit = next == log.segments().end() ? kNoLimit : next->first;
     const auto pieces = TRY(split_at_damage(segment, position, limit));
-    if (position > 0 || pieces.size() > 1) {
+    // A copy would lack the unreadable bytes, which the disk may deliver later.
+    if ((position > 0 || pieces.size() > 1) && segment.log_file()->harm() == LogFile::Harm::none) {
         const Status copied = copy_pieces(log, segment, pieces, unfinished, folder);
         if (copied || copied.error().code != Errc::disk_full ||
             position >= segment.size() - position) {
@@ -152,7 +157,58 @@ Result<bool> copy_either_part(LogParts& log, SegmentSet::Iterator at, std::uint6
     return true;
 }
 
+// The view has one segment. If damage hides the place of the offset, all of it is copied.
+Status copy_from(LogView& view, std::int64_t offset, const std::string& folder, SpaceClaim& room) {
+    runtime::FileSystem& files = view.source().files;
+    Segment& segment = view.segments().active();
+    if (const auto file = segment.check_file(); !file) {
+        return file.error().code == Errc::busy ? fail(file.error()) : Status{};
+    }
+    Piece piece{segment.base_offset(), 0, segment.size(), &room};
+    if (offset > piece.base_offset && view.load_indexes(segment)) {
+        if (const auto found = segment.find(offset).value_or(std::nullopt)) {
+            piece.base_offset = found->header.base_offset;
+            piece.begin = found->position;
+        }
+    }
+    const std::string path = stray_segment_path(folder, piece.base_offset);
+    if (!TRY(files.is_present(path))) {
+        const std::string unfinished = path + std::string(kCleanedSuffix);
+        TRY(ignore_missing(files.remove(unfinished)));
+        TRY(room.ask(piece.end - piece.begin));
+        TRY(files.make_durable_directories(folder));
+        if (Status copied = copy_piece(files, segment, piece, unfinished); !copied) {
+            (void)files.remove(unfinished);
+            return copied;
+        }
+        TRY(files.rename(unfinished, path));
+    }
+    return files.sync_directory(folder);
+}
+
 }  // namespace
+
+void copy_last_segment(PartitionLog& log, std::int64_t new_end, std::string folder,
+                       std::function<void(const Result<std::int64_t>&)> then) {
+    const std::int64_t last = log.log_end_offset() - 1;
+    // An error that the work returned would count as one of the log.
+    const auto saved = std::make_shared<Result<std::int64_t>>();
+    log.look_up(
+        {.first_offset = last, .last_offset = last, .is_large = true},
+        [saved, new_end, space = log.gate().space(), start = log.local_start_offset(),
+         folder = std::move(folder)](LogView& view) {
+            const std::int64_t base = view.segments().active().base_offset();
+            SpaceClaim room(space, SpaceUse::compaction);  // the truncation gives it back
+            *saved = base <= start ? new_end : std::max(base, new_end);
+            if (const Status copied = copy_from(view, new_end, folder, room); !copied) {
+                *saved = fail(copied.error());
+            }
+            return Status{};
+        },
+        [saved, then = std::move(then)](const Status& read) {
+            then(read ? *saved : fail(read.error()));
+        });
+}
 
 Status mark_suspect(LogParts& log) {
     if (log.life().is_suspect()) {
@@ -175,7 +231,8 @@ Result<std::string> set_records_aside(LogParts& log, Random& random, SegmentSet:
                              TRY(copy_either_part(log, first, position, unfinished, folder));
     TRY(files.make_durable_directories(folder));
     for (auto at = std::next(first); at != last; ++at) {
-        TRY(files.rename(at->second->path(kLogSuffix), stray_segment_path(folder, at->first)));
+        TRY(ignore_missing(
+            files.rename(at->second->path(kLogSuffix), stray_segment_path(folder, at->first))));
     }
     TRY(files.sync_directory(folder));
     for (auto at = std::next(first); at != last; ++at) {

@@ -3,6 +3,7 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/cut.h"
 #include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/lost_files.h"
 
 namespace millrace::broker::log {
 
@@ -18,7 +19,7 @@ void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& se
             paths.push_back(segment->path(suffix));
         }
     }
-    log.loop().run_after(delay, [weak = log.weak(), paths = std::move(paths)] {
+    log.context().remover.after_delay(delay, [weak = log.weak(), paths = std::move(paths)] {
         const auto alive = weak.lock();
         if (!alive) {
             return;  // the folder is gone, or was closed: what is left goes at the next load
@@ -43,6 +44,7 @@ Status give_up_replacement(LogParts& log) {
 // Otherwise a crash could leave a gap below the recovery point, where recovery does not look.
 Status drop_segments_behind(LogParts& log, std::int64_t base_offset) {
     TRY(give_up_replacement(log));
+    TRY(unlist_segments(log, log.segments().all().upper_bound(base_offset), log.segments().end()));
     while (!log.segments().all().empty() && log.segments().active().base_offset() > base_offset) {
         TRY(drop_segments(log, std::prev(log.segments().end()), log.segments().end()));
         TRY(log.queue()->sync_folder());
@@ -75,6 +77,7 @@ Status cut_files(LogParts& log, CutPlan plan) {
 Status drop_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last,
                      Duration delay) {
     TRY(give_up_replacement(log));
+    TRY(unlist_segments(log, first, last));
     std::vector<std::shared_ptr<Segment>> dropped;
     for (auto at = first; at != last; ++at) {
         TRY(at->second->change_suffix(std::string(kDeletedSuffix)));
@@ -123,6 +126,7 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     log.producers().replace(std::move(before.producers));
     log.epochs() = std::move(before.epochs);
     log.durability().save_epochs();
+    TRY(save_segment_list(log));
     return log.durability().note_restart(lowers_start);
 }
 

@@ -1,0 +1,150 @@
+#include "broker/replica/divergent_tail.h"
+
+#include <algorithm>
+
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/tail_copy.h"
+#include "lib/base/limited_log.h"
+#include "lib/base/log.h"
+#include "lib/wire/crc32c.h"
+
+namespace millrace::broker::replica {
+
+namespace {
+
+constexpr Duration kTailWorkPause = 20ms;
+constexpr Duration kInquiryPause = 1s;
+constexpr Duration kTailReportPause = 600s;
+// A comparison interrupts the partition, and cannot succeed with a leader of Apache Kafka.
+constexpr Duration kComparisonPause = 3s;
+constexpr int kComparisonsMax = 3;
+
+// All segments of a tail go into one directory, also if the broker restarts between them.
+std::string stray_folder_of(const Partition& partition) {
+    const std::string topic_id = partition.log().topic_id().value_or(kafka::Uuid{}).to_string();
+    Random random(std::uint64_t{wire::crc32c(as_bytes(topic_id))} << 32U |
+                  static_cast<std::uint32_t>(partition.leadership().leader_epoch));
+    return runtime::join_path(runtime::parent_of(partition.log().directory()),
+                              log::stray_folder_name(partition.id(), kafka::Uuid::make(random)));
+}
+
+}  // namespace
+
+std::int64_t DivergentTail::kept_records() const {
+    const log::PartitionLog& log = x_partition.log();
+    return log.high_watermark() -
+           std::min(std::max(x_kept_from, log.log_start_offset()), log.high_watermark());
+}
+
+std::optional<std::int64_t> DivergentTail::permit(const Follower::Cut& cut,
+                                                  const ElectionInquiry& inquire) {
+    const log::PartitionLog& log = x_partition.log();
+    const Leadership& leadership = x_partition.leadership();
+    if (x_elections && x_elections->leader_epoch < leadership.leader_epoch) {
+        x_elections.reset();
+    }
+    x_retry_at = std::max(x_retry_at, now() + kTailWorkPause);
+    const TailVerdict verdict = judge_tail(
+        {.first = std::max(cut.end, log.log_start_offset()),
+         .high_watermark = log.high_watermark(),
+         .end = log.log_end_offset(),
+         .last_epoch = log.epochs().epoch_at(log.log_end_offset() - 1),
+         .is_in_sync = std::ranges::count(leadership.isr, x_replicas.surroundings().broker_id) > 0,
+         .has_crashed = !x_partition.has_fresh_watermark() &&
+                        !x_replicas.mover().directory_of(x_partition.id())->was_clean(),
+         .is_mirror = log.config().mirror != log::MirrorRole::none,
+         .is_held = log.config().is_retention_held,
+         .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
+                             cut.leader_epoch_end >= log.high_watermark()},
+        x_elections);
+    if (verdict == TailVerdict::truncate) {
+        return cut.end;
+    }
+    // As the leader, a replica with a lower start would serve deleted records again.
+    if (verdict == TailVerdict::set_aside ||
+        (verdict == TailVerdict::offer &&
+         (cut.leader_start > log.log_start_offset() || !ask_for_comparison(cut, 1)))) {
+        return set_aside(cut.end);
+    }
+    if (verdict == TailVerdict::keep) {
+        ask_for_comparison(cut, kComparisonsMax);
+    }
+    if (verdict == TailVerdict::keep || verdict == TailVerdict::hold) {
+        keep(cut);
+    }
+    if (now() >= x_next_inquiry) {
+        x_next_inquiry = now() + kInquiryPause;
+        inquire(x_partition.id(),
+                x_life.guard([this](const PastElections& found) { x_elections = found; }));
+    }
+    return std::nullopt;
+}
+
+void DivergentTail::keep(const Follower::Cut& cut) {
+    const Leadership& leadership = x_partition.leadership();
+    x_kept_from = cut.end;
+    x_retry_at = now() + kInquiryPause;
+    if (now() >= x_next_report) {
+        x_next_report = now() + kTailReportPause;
+        log_error(
+            "replica",
+            "{}: broker {} leads without the committed offsets {} to {}. This replica keeps "
+            "them and stays out of sync. If it is not elected by itself, stop the in-sync "
+            "replicas and run an unclean election to serve them. To give them up, {}run "
+            "kafka-configs.sh --alter --topic {} --add-config "
+            "unclean.leader.election.enable=true, and undo that when this replica is in sync",
+            x_partition.id().to_string(), leadership.leader, cut.end,
+            x_partition.high_watermark() - 1,
+            x_partition.log().config().is_retention_held ? "end millrace.retention.hold, " : "",
+            x_partition.id().topic);
+    }
+}
+
+bool DivergentTail::ask_for_comparison(const Follower::Cut& cut, int times_max) {
+    if (cut.leader_committed > cut.end) {
+        return false;  // the leader has committed other records at these offsets
+    }
+    if (x_comparisons < times_max && now() >= x_next_comparison) {
+        ++x_comparisons;
+        x_next_comparison = now() + kComparisonPause;
+        x_replicas.surroundings().propose(x_partition,
+                                          {.leader_epoch = x_partition.leadership().leader_epoch});
+    }
+    return now() < x_next_comparison;
+}
+
+std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end) {
+    log::PartitionLog& log = x_partition.log();
+    if (x_saved_from < log.log_end_offset()) {
+        return std::max(x_saved_from, new_end);
+    }
+    if (std::exchange(x_is_copying, true)) {
+        return std::nullopt;
+    }
+    const std::string folder = stray_folder_of(x_partition);
+    const auto copied = [this, folder,
+                         end = log.log_end_offset()](const Result<std::int64_t>& from) {
+        const std::string name = x_partition.id().to_string();
+        x_is_copying = false;
+        if (!from) {
+            x_retry_at = now() + kInquiryPause;
+            log_limited(LogLevel::warning, "replica", now(),
+                        "{} stays out of sync until the records that its leader lacks are set "
+                        "aside: {}",
+                        name, from.error().message);
+            return;
+        }
+        x_saved_from = *from;
+        if (log::LogDirectory* directory = x_replicas.mover().directory_of(x_partition.id())) {
+            directory->note_stray(folder);
+        }
+        log_warning("replica",
+                    "{}: the leader lacks the offsets {} to {}, which are set aside in {}. Remove "
+                    "that directory when its records are not needed",
+                    name, *from, end - 1, folder);
+    };
+    log::copy_last_segment(log, new_end, folder, x_life.guard(copied));
+    return std::nullopt;
+}
+
+}  // namespace millrace::broker::replica

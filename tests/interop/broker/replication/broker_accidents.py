@@ -1,0 +1,206 @@
+"""An accident of one replica does not spread: broker_accidents.py BINARIES [SCENE...]
+
+Log directories go back to a copy, a leader lacks committed records with and without an unclean election, and a disk hangs."""
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+from harness.kafka_cluster import Cluster
+from harness.kafka_servers import Checks
+from harness.unchecked import report_unchecked
+from harness.waiting import eventually, holds_within
+
+SETTINGS = ["min.insync.replicas=1", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=4000",
+            "replica.lag.time.max.ms=3000", "log.segment.bytes=100"]
+SECONDS = 25
+ALARM = "has gone back in time"
+
+
+def settle(cluster, topic, leader, isr):
+    eventually(lambda: cluster.partitions(topic) == [(leader, isr)], SECONDS, 0.1, what=f"{topic} is led by {leader} with the ISR {isr}")
+
+
+def create(cluster, topic, *replicas):
+    cluster.topics("--create", "--topic", topic, "--replica-assignment", ":".join(map(str, replicas))).check_returncode()
+    settle(cluster, topic, replicas[0], set(replicas))
+    write(cluster, topic, "old")
+
+
+def running(cluster):
+    return ",".join(broker.address for broker in cluster.brokers if broker.process)
+
+
+def write(cluster, topic, *records):
+    """Each record gets a segment of its own."""
+    for record in records:
+        cluster.kcat("-b", running(cluster), "-P", "-t", topic, "-Xacks=all", lines=f"{record}\n").check_returncode()
+
+
+def values(cluster, topic):
+    return cluster.kcat("-b", running(cluster), "-C", "-t", topic, "-e", "-q").stdout.split()
+
+
+def metric(broker, name):
+    return sum(map(float, re.findall(rf"^millrace_broker_{name}\S* (\S+)$", broker.admin("/metrics"), re.M)))
+
+
+def set_aside(broker, topic):
+    files = sorted(broker.data.glob(f"{topic}-0.*-stray/*"))
+    return re.findall(r"old|new\d", "".join(file.read_text("latin-1") for file in files))
+
+
+def snapshot(directory):
+    """A running broker renames files, so the copy may need a second try."""
+    eventually(lambda: shutil.copytree(directory, directory.with_suffix(".copy"), dirs_exist_ok=True), ignore=shutil.Error)
+
+
+def restore(directory):
+    shutil.rmtree(directory)
+    directory.with_suffix(".copy").rename(directory)
+
+
+def add_disk(broker):
+    broker.stop()
+    broker.settings.append(f"log.dirs={broker.data},{broker.folder / 'second'}")
+    broker.start()
+
+
+def old_volume(cluster, checks):
+    """One of two directories goes back to a copy from the same run, and its broker stops last and starts first."""
+    _, intact, restored = cluster.brokers
+    add_disk(restored)
+    for topic, replicas in (("shared", (1, 2)), ("beside", (1, 2)), ("single", (2,))):
+        create(cluster, topic, *replicas)
+    snapshot(restored.data)
+    write(cluster, "shared", "new1")
+    intact.stop()
+    restored.stop()
+    restore(restored.data)
+    restored.start().stop()
+    restored.start()
+    settle(cluster, "single", 2, {2})
+    settle(cluster, "beside", 2, {2})
+    checks.equal("only the old directory is reported", restored.log_text(1 << 30).count(ALARM), 1)
+    checks.equal("its replica waits, also after a restart", cluster.partitions("shared"), [(None, {2})])
+    intact.start()
+    settle(cluster, "shared", 1, {1, 2})
+    checks.equal("the complete replica leads", values(cluster, "shared"), ["old", "new1"])
+    intact.kill()
+    intact.start()
+    checks.check("a crash raises no alarm", ALARM not in intact.log_text(1 << 30))
+    settle(cluster, "shared", 2, {1, 2})
+    for action in (snapshot, restore):
+        for broker in (intact, restored):
+            broker.stop()
+            action(broker.data)
+        cluster.start()
+        settle(cluster, "shared", 2, {1, 2})
+    checks.equal("when all disks go back, the partition is served", values(cluster, "shared"), ["old", "new1"])
+
+
+def unnoticed_loss(cluster, checks):
+    """The copy has the latest millrace-history, as if only Kafka had run since."""
+    _, intact, restored = cluster.brokers
+    for topic in ("quiet", "crashed", "busy"):
+        create(cluster, topic, 1, 2)
+    snapshot(restored.data)
+    for topic in ("quiet", "crashed", "busy"):
+        write(cluster, topic, "new1", "new2")
+    intact.stop()
+    restored.stop()
+    # What a kill before the checkpoint of "crashed" would have left.
+    (intact.data / ".kafka_cleanshutdown").unlink()
+    (intact.data / "replication-offset-checkpoint").write_text("0\n2\nquiet 0 3\nbusy 0 3\n")
+    shutil.copy(restored.data / "millrace-history", restored.data.with_suffix(".copy"))
+    restore(restored.data)
+    restored.start()
+    settle(cluster, "quiet", 2, {2})
+    write(cluster, "busy", "other")
+    intact.start()
+    for topic in ("quiet", "crashed"):
+        settle(cluster, topic, 1, {1, 2})
+        checks.equal(f"without new writes the records of {topic} come back", values(cluster, topic), ["old", "new1", "new2"])
+    checks.check("otherwise the follower keeps them", holds_within(lambda: metric(intact, "replica_kept_records") == 2))
+    checks.equal("and stays out of sync", cluster.partitions("busy"), [(2, {2})])
+    command = re.search(r"busy-0: .* run (kafka-configs.sh [^,]*),", intact.log_text(1 << 30))[1]
+    cluster.tool(*command.split()).check_returncode()
+    settle(cluster, "busy", 2, {1, 2})
+    checks.equal("the command in its message sets them aside", set_aside(intact, "busy"), ["new1", "new2"])
+    checks.equal("the metrics follow", [metric(intact, name) for name in ("replica_kept_records", "log_directory_stray_logs")], [0, 1])
+
+
+def missed_election(cluster, checks):
+    """The former leader returns when the ISR has grown again after an administrator's unclean election."""
+    first, second, former = cluster.brokers
+    create(cluster, "risky", 2, 0, 1)
+    cluster.tool("kafka-configs.sh", "--alter", "--topic", "risky", "--add-config", "segment.bytes=100000").check_returncode()
+    first.stop()
+    second.stop()
+    write(cluster, "risky", "new1", "new2")
+    former.stop()
+    first.start()
+    second.start()
+    cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--topic", "risky", "--partition", "0").check_returncode()
+    settle(cluster, "risky", 0, {0, 1})
+    former.start()
+    settle(cluster, "risky", 0, {0, 1, 2})
+    checks.equal("the records that the election gave up are set aside", set_aside(former, "risky"), ["new1", "new2"])
+
+
+def hanging_disk(cluster, checks):
+    """The sync of one segment hangs until strace ends."""
+    if not shutil.which("strace") or subprocess.run(["strace", "-o", os.devnull, "true"], capture_output=True, check=False).returncode:
+        report_unchecked("a disk that hangs needs strace")
+        return
+    hung = cluster.brokers[2]
+    for topic, replicas in (("led", (2, 1)), ("followed", (1, 2)), ("single", (2,))):
+        create(cluster, topic, *replicas)
+    hung.stop()
+    # Where only a parent may trace, strace has to start the broker.
+    hung.command = ["strace", "-D", "-I1", "-f", "-qq", "-o", os.devnull, "-e", "trace=fdatasync",
+                    "-e", "inject=fdatasync:delay_enter=600s", "-P", hung.data / "led-0" / f"{1:020}.log", *hung.command]
+    hung.settings.append("millrace.journal.enable=false")
+    add_disk(hung)
+    with open(f"/proc/{hung.process.pid}/status") as status:
+        tracer = int(re.search(r"TracerPid:\s*([1-9]\d*)", status.read())[1])
+    try:
+        create(cluster, "beside", 2, 1)
+        settle(cluster, "led", 1, {1, 2})
+        elect = ["kafka-leader-election.sh", "--election-type", "preferred", "--topic", "led", "--partition", "0"]
+        cluster.tool(*elect)
+        settle(cluster, "led", 2, {1, 2})
+        write(cluster, "led", "new1")
+        settle(cluster, "followed", 1, {1})
+        write(cluster, "followed", "new1")
+        write(cluster, "beside", "new1")
+        cluster.tool(*elect)
+        checks.equal("it gives up only the replicated partitions of that disk",
+                     [cluster.partitions(topic)[0] for topic in ("led", "single", "beside")], [(1, {1}), (2, {2}), (2, {1, 2})])
+        checks.check("the broker warns", f"{hung.data} has not finished a write or sync" in hung.log_text(1 << 30))
+        checks.check("a metric has the age", metric(hung, "log_directory_oldest_write_seconds") > 3)
+    finally:
+        os.kill(tracer, signal.SIGKILL)
+    for topic in ("led", "followed"):
+        settle(cluster, topic, 1, {1, 2})
+
+
+def main(binaries, *names):
+    checks = Checks("broker_accidents")
+    for scene in (old_volume, unnoticed_loss, missed_election, hanging_disk):
+        if names and scene.__name__ not in names:
+            continue
+        with tempfile.TemporaryDirectory(prefix="accidents-") as folder, Cluster(binaries, folder, SETTINGS) as cluster:
+            cluster.start(controller=0)
+            try:
+                scene(cluster, checks)
+            except (AssertionError, subprocess.SubprocessError) as error:
+                checks.check(scene.__name__, False, f"{error}\n{cluster.report()}")
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

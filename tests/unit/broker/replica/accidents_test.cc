@@ -1,0 +1,55 @@
+// What a replica does when its leader has lost records, and when its own disk hangs.
+#include <catch2/catch.hpp>
+
+#include "broker/replica/follower.h"
+#include "broker/replica/hung_disks.h"
+
+namespace accidents_test {
+
+using namespace millrace;
+using namespace millrace::broker::replica;
+
+TEST_CASE("committed records leave a follower only after an unclean election, and are set aside") {
+    using enum TailVerdict;
+    Tail tail{.first = 10, .high_watermark = 11, .end = 100, .last_epoch = 4};
+    tail.is_in_sync = GENERATE(false, true);
+    REQUIRE(judge_tail(tail, std::nullopt) == inquire);
+    REQUIRE(judge_tail(tail, PastElections{}) == keep);
+    REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 4}) == keep);
+    REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 5}) == set_aside);
+    REQUIRE(judge_tail(tail, PastElections{.allows_unclean = true}) == set_aside);
+    REQUIRE(judge_tail(tail, PastElections{.may_be_forgotten = true}) == set_aside);
+    tail.may_be_compacted = true;
+    REQUIRE(judge_tail(tail, PastElections{}) == set_aside);
+    tail.is_held = true;
+    REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 5}) == hold);
+}
+
+TEST_CASE("records above the high watermark are saved only if an election was unclean") {
+    Tail tail{.first = 10, .high_watermark = 10, .end = 100, .last_epoch = 4};
+    REQUIRE(judge_tail(tail, PastElections{.allows_unclean = true}) == TailVerdict::truncate);
+    REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 5}) == TailVerdict::set_aside);
+    tail.has_crashed = true;
+    REQUIRE(judge_tail(tail, PastElections{.leader_epoch = 5}) == TailVerdict::truncate);
+    REQUIRE(judge_tail(tail, PastElections{.leader_epoch = 6}) == TailVerdict::offer);
+    tail.is_in_sync = true;
+    REQUIRE(judge_tail(tail, std::nullopt) == TailVerdict::truncate);
+}
+
+TEST_CASE("an empty log and a mirror follow their leader without an inquiry") {
+    REQUIRE(judge_tail({.first = 9, .high_watermark = 9, .end = 9}, {}) == TailVerdict::truncate);
+    REQUIRE(judge_tail({.high_watermark = 9, .end = 9, .is_mirror = true}, {}) ==
+            TailVerdict::set_aside);
+}
+
+TEST_CASE("a disk hangs from the second check that finds old work until that work is done") {
+    using enum DiskState;
+    REQUIRE(next_disk_state(answering, 15s, 30s) == answering);
+    REQUIRE(next_disk_state(answering, 90s, 30s) == slow);
+    REQUIRE(next_disk_state(slow, 30s, 30s) == slow);
+    REQUIRE(next_disk_state(slow, 31s, 30s) == hanging);
+    REQUIRE(next_disk_state(hanging, 20s, 30s) == hanging);
+    REQUIRE(next_disk_state(hanging, 0s, 30s) == answering);
+}
+
+}  // namespace accidents_test
