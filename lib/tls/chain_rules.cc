@@ -80,8 +80,8 @@ int verify_chain(X509_STORE_CTX* verification, void* /*unused*/) {
                                                          : X509_PURPOSE_SSL_SERVER)) {
         X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(verification), X509_PURPOSE_ANY);
     }
-    // As its own anchor it is still checked for dates, usage, key and host. OpenSSL 3.5 does not check an anchor for revocation, so
-    // with revocation lists it does not become one.
+    // As its own anchor it is still checked for dates, usage, key and host. OpenSSL 3.5 asks for no revocation list for a
+    // certificate that looks self-signed, so with such lists it does not become an anchor.
     const bool has_lists = (X509_VERIFY_PARAM_get_flags(X509_STORE_CTX_get0_param(verification)) &
                             X509_V_FLAG_CRL_CHECK) != 0;
     Owned<STACK_OF(X509), free_stack> anchors;
@@ -91,21 +91,6 @@ int verify_chain(X509_STORE_CTX* verification, void* /*unused*/) {
         X509_STORE_CTX_set0_trusted_stack(verification, anchors.get());
     }
     return X509_verify_cert(verification) > 0 ? 1 : 0;
-}
-
-// Whether a list of the certificate's issuer names it. Authorities may share a name, so the list
-// must be signed by `issuer` where that is known.
-bool is_revoked(X509_STORE_CTX* verification, X509* certificate, X509* issuer) {
-    STACK_OF(X509_CRL)* const lists =
-        X509_STORE_CTX_get1_crls(verification, X509_get_issuer_name(certificate));
-    bool found = false;
-    for (int i = 0; i < sk_X509_CRL_num(lists) && !found; ++i) {
-        X509_CRL* const list = sk_X509_CRL_value(lists, i);
-        found = X509_CRL_get0_by_cert(list, nullptr, certificate) == 1 &&
-                (issuer == nullptr || X509_CRL_verify(list, X509_get0_pubkey(issuer)) == 1);
-    }
-    sk_X509_CRL_pop_free(lists, X509_CRL_free);
-    return found;
 }
 
 // The certificate at this depth of the chain or, above its end, the trusted issuer of `below`.
@@ -120,6 +105,19 @@ OwnedCertificate authority_at(X509_STORE_CTX* verification, int depth, X509* bel
 }
 
 }  // namespace
+
+bool is_revoked(X509_STORE_CTX* verification, X509* certificate, X509* issuer) {
+    STACK_OF(X509_CRL)* const lists =
+        X509_STORE_CTX_get1_crls(verification, X509_get_issuer_name(certificate));
+    bool found = false;
+    for (int i = 0; i < sk_X509_CRL_num(lists) && !found; ++i) {
+        X509_CRL* const list = sk_X509_CRL_value(lists, i);
+        found = X509_CRL_get0_by_cert(list, nullptr, certificate) == 1 &&
+                (issuer == nullptr || X509_CRL_verify(list, X509_get0_pubkey(issuer)) == 1);
+    }
+    sk_X509_CRL_pop_free(lists, X509_CRL_free);
+    return found;
+}
 
 OwnedCertificate find_revoked_authority(X509_STORE_CTX* verification) {
     constexpr int kDepthMax = 32;  // authorities may have certified each other

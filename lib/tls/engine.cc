@@ -56,7 +56,8 @@ std::string explain_verification(int code, const Certificate& certificate, std::
                    "serverAuth, a client clientAuth";
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
             return "is not trusted, and names itself as its issuer; add it to the trust store, or the "
-                   "authority of the same name that has signed it";
+                   "authority of the same name that has signed it. With revocation lists, it needs "
+                   "another subject than its authority";
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
@@ -266,6 +267,12 @@ int Engine::on_verify(int is_valid, X509_STORE_CTX* verification) {
                 quoted(describe(X509_STORE_CTX_get0_cert(verification)).subject),
                 quoted(describe(revoked.get()).subject));
             return 0;
+        }
+        // OpenSSL 3.5 does not look up a certificate that names itself as its issuer.
+        if (X509* const peer = X509_STORE_CTX_get0_cert(verification);
+            X509_self_signed(peer, 0) == 1 && is_revoked(verification, peer, nullptr)) {
+            X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
+            is_valid = 0;
         }
     }
     if (is_valid != 0 && (!is_at_peer || !self.x_expected_host)) {

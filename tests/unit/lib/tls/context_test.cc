@@ -279,6 +279,11 @@ TEST_CASE("a refused certificate is named with the reason") {
     REQUIRE(handshake(pki.settings("unlisted"), server) != "no error");
     server.trust_store = {.text = pki.text("alice.crt") + pki.text("ca.crt")};
     REQUIRE_THAT(handshake(pki.settings("alice"), server), Contains("'CN=alice' is revoked"));
+    pki.run(
+        "ca='openssl ca -config cnf -cert ca.crt -keyfile ca.key'; openssl x509 -in unlisted.pem -out listed.crt && "
+        "$ca -revoke listed.crt >&2 && $ca -gencrl -crldays 1 -out ca.crl");
+    server.trust_store = {.text = pki.text("listed.crt") + pki.text("ca.crt")};
+    REQUIRE(handshake(pki.settings("unlisted"), server) != "no error");
 }
 
 TEST_CASE("a revoked intermediate authority shuts out all that descend from it") {
