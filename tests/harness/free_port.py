@@ -1,6 +1,7 @@
 """Ports for servers of a test."""
 import random
 import socket
+import threading
 
 # Below those that the kernel gives to connections: one that is free now would otherwise be somebody's own end of a connection
 # when the server is started again.
@@ -9,6 +10,7 @@ PORTS = range(10_000, 32_000)
 BLOCK = 50
 reservations = []
 unused = []
+lock = threading.Lock()
 
 
 def free_block():
@@ -31,6 +33,7 @@ def free_block():
 
 def free_port():
     """Never the same one twice: it may be used much later, or again after a restart."""
-    if not unused:
-        unused.extend(free_block())
-    return unused.pop()
+    with lock:
+        if not unused:
+            unused.extend(free_block())
+        return unused.pop()

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import urllib.request
 
@@ -31,11 +32,13 @@ class Checks:
         self.name = name
         self.count = 0
         self.failures = 0
+        self.lock = threading.Lock()
 
     def check(self, what, holds, detail=""):
-        self.count += 1
-        self.failures += not holds
-        print(f"ok: {what}" if holds else f"FAILED: {what}: {detail}", flush=True)
+        with self.lock:
+            self.count += 1
+            self.failures += not holds
+            print(f"ok: {what}" if holds else f"FAILED: {what}: {detail}", flush=True)
         return holds
 
     def equal(self, what, found, wanted):

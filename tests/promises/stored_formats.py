@@ -7,6 +7,7 @@ Usage: stored_formats.py BIN_DIRECTORY               checks every archive in for
 An archive has the data of one coordinator and one broker twice: after kill -9 and after a clean stop. Beside them is expected.json,
 which is what clients read from the programs that wrote the data. From format 7 on, it also has the directory that is their bucket.
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -437,8 +438,10 @@ def main():
         if sys.argv[2:3] == ["--record"]:
             record(binaries, int(sys.argv[3].partition(".")[0]), scratch, HERE / f"formats/{sys.argv[3]}.tar.xz")
             return 0
-        for archive in sorted(HERE.glob("formats/*.tar.xz")):
-            open_archive(checks, binaries, archive, scratch / archive.name)
+        # Each cluster mostly waits for a session to expire, so several run at once. The largest archives come first.
+        archives = sorted(HERE.glob("formats/*.tar.xz"), key=lambda archive: -archive.stat().st_size)
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda archive: open_archive(checks, binaries, archive, scratch / archive.name), archives))
     return checks.exit_code()
 
 
