@@ -170,7 +170,8 @@ class Run:
             values = {system: rounded(statistics.median(self.values(line, system))) for system in self.systems(line)}
             theirs, java = (max if line.more_is_better else min)(
                 (value, system) for system, value in values.items() if system.startswith(("Kafka", "Java")))
-            quotient = f"{values[OURS] / theirs:#.2g}".rstrip(".") + (self.marks(line.row, java) if with_marks else "")
+            ratio = values[OURS] / theirs
+            quotient = (f"{ratio:#.2g}".rstrip(".") if ratio < 99.5 else show(ratio)) + (self.marks(line.row, java) if with_marks else "")
             cells.append([line.label, show(values[OURS]), show(theirs), quotient, "higher" if line.more_is_better else "lower"])
         return cells
 
