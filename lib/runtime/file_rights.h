@@ -16,4 +16,7 @@ Status copy_rights(const std::string& model, const File& file);
 Status copy_directory_rights(const std::string& model, const std::string& directory,
                              const File& inside);
 
+// Gives a file exactly the mode of the model, if that is a regular file. Errors: io_error.
+Status copy_mode(const std::string& model, const std::string& path);
+
 }  // namespace millrace::runtime

@@ -12,6 +12,21 @@ namespace millrace::runtime {
 
 namespace {
 
+// SMB shares and other mounts with fixed owners refuse chmod. That is an error only if the file would
+// stay open to users whom the model keeps out.
+Status change_mode(const struct stat& present, mode_t mode, const std::string& model,
+                   const auto& change) {
+    if ((present.st_mode & ALLPERMS) == mode || change() == 0) {
+        return {};
+    }
+    const bool is_refused =
+        errno == EPERM || errno == EACCES || errno == ENOTSUP || errno == ENOSYS;
+    if (is_refused && (present.st_mode & ~mode & DEFFILEMODE & (S_IRWXG | S_IRWXO)) == 0) {
+        return {};
+    }
+    return fail_file_errno(errno, "copy the rights of", model);
+}
+
 Status set_rights(int descriptor, const std::string& model, const struct stat& wanted,
                   mode_t mode) {
     // Only root may give a file away; others may choose among their own groups.
@@ -20,10 +35,11 @@ Status set_rights(int descriptor, const std::string& model, const struct stat& w
             break;
         }
     }
-    if (::fchmod(descriptor, mode) < 0) {
+    struct stat present{};
+    if (::fstat(descriptor, &present) < 0) {
         return fail_file_errno(errno, "copy the rights of", model);
     }
-    return {};
+    return change_mode(present, mode, model, [&] { return ::fchmod(descriptor, mode); });
 }
 
 }  // namespace
@@ -36,6 +52,17 @@ Status copy_rights(const std::string& model, const File& file) {
     }
     const mode_t mask = S_ISDIR(wanted.st_mode) ? DEFFILEMODE : ACCESSPERMS;
     return set_rights(file.descriptor(), model, wanted, (wanted.st_mode & mask) | S_IWUSR);
+}
+
+Status copy_mode(const std::string& model, const std::string& path) {
+    struct stat wanted{};
+    struct stat present{};
+    if (::stat(model.c_str(), &wanted) < 0 || !S_ISREG(wanted.st_mode) ||
+        ::stat(path.c_str(), &present) < 0) {
+        return {};
+    }
+    const mode_t mode = wanted.st_mode & ACCESSPERMS;
+    return change_mode(present, mode, model, [&] { return ::chmod(path.c_str(), mode); });
 }
 
 Status copy_directory_rights(const std::string& model, const std::string& directory,

@@ -18,6 +18,7 @@
 
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/file_rights.h"
 #include "lib/runtime/large_files.h"
 #include "lib/runtime/loop_monitor.h"
 #include "lib/runtime/page_advice.h"
@@ -31,7 +32,6 @@ namespace millrace::runtime {
 namespace {
 
 constexpr mode_t kFileMode = 0644;  // the umask takes away from it
-constexpr mode_t kRights = 0777;
 constexpr std::size_t kPiecesPerWrite = 64;
 constexpr std::size_t kVolumeSyncThreshold = 64;
 
@@ -139,7 +139,7 @@ class PosixFile final : public File, public DirectWriter {
                                 static_cast<off_t>(offset));
             });
             if (count < 0) {
-                return fail_file_errno(errno, "write", x_path);
+                return fail_to_write(errno);
             }
             bytes = bytes.subspan(static_cast<std::size_t>(count));
             offset += static_cast<std::uint64_t>(count);
@@ -175,7 +175,7 @@ class PosixFile final : public File, public DirectWriter {
             return ::pwrite(direct.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
         });
         if (count < 0 && errno != EINVAL) {
-            return fail_file_errno(errno, "write", x_path);
+            return fail_to_write(errno);
         }
         // On ext4 without a journal, fdatasync of Linux 6 may skip an inode that only a direct write
         // into reserved blocks has changed. Setting its times marks it for that call.
@@ -213,6 +213,17 @@ class PosixFile final : public File, public DirectWriter {
     int descriptor() const override { return x_descriptor.get(); }
 
  private:
+    // A write that fails with disk_full may be repeated. NFS also reports, only once, that earlier
+    // writes were lost for lack of room, so there the error is as final as that of a sync.
+    std::unexpected<Error> fail_to_write(int number) const {
+        std::unexpected<Error> failure = fail_file_errno(number, "write", x_path);
+        struct statfs info{};
+        if (::fstatfs(x_descriptor.get(), &info) == 0 && info.f_type == NFS_SUPER_MAGIC) {
+            failure.error().code = Errc::io_error;
+        }
+        return failure;
+    }
+
     OwnedDescriptor x_descriptor;
     std::string x_path;
     std::optional<bool> x_may_write_directly;  // only the file's one writer uses it
@@ -233,7 +244,7 @@ Status PosixFile::write_pieces_at(std::uint64_t offset, std::span<const BytesVie
                              static_cast<off_t>(offset));
         });
         if (count < 0) {
-            return fail_file_errno(errno, "write", x_path);
+            return fail_to_write(errno);
         }
         offset += static_cast<std::uint64_t>(count);
         skip += static_cast<std::size_t>(count);
@@ -357,6 +368,9 @@ class PosixFileSystem final : public FileSystem,
 
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
         OwnedDescriptor descriptor = TRY(open_descriptor(path, flags_of(mode)));
+        // A read that updates the access time waits for the file system's journal, even with
+        // RWF_NOWAIT and in sendfile. Linux grants this flag only to the file's owner.
+        (void)::fcntl(descriptor.get(), F_SETFL, O_NOATIME);
         return std::make_unique<PosixFile>(std::move(descriptor), path);
     }
 
@@ -386,11 +400,7 @@ class PosixFileSystem final : public FileSystem,
     // The file keeps the rights of the one that it replaces: a zoo.cfg with a password in it stays its owner's.
     Status rename(const std::string& from, const std::string& to) override {
         note_blocking_call("rename", from);
-        struct stat replaced{};
-        if (::stat(to.c_str(), &replaced) == 0 && S_ISREG(replaced.st_mode) &&
-            ::chmod(from.c_str(), replaced.st_mode & kRights) < 0) {
-            return fail_file_errno(errno, "change the rights of", from);
-        }
+        TRY(copy_mode(to, from));
         if (::rename(from.c_str(), to.c_str()) < 0) {
             return fail_file_errno(errno, "rename", fmt::format("{} to {}", from, to));
         }
