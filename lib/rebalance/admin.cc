@@ -110,12 +110,28 @@ Status take_metadata(const kafka::MetadataResponse& response, Snapshot& snapshot
     return {};
 }
 
+std::optional<Space> space_of(const auto& directory) {
+    if (directory.usable_bytes < 0) {
+        return std::nullopt;
+    }
+    Space space{.free_bytes = std::min(directory.usable_bytes, kSizeMax),
+                .total_bytes = directory.total_bytes};
+    for (const auto& topic : directory.topics) {
+        space.log_count += topic.partitions.size();
+        for (const auto& row : topic.partitions) {
+            space.log_bytes +=
+                std::clamp<std::int64_t>(row.partition_size, 0, kSizeMax - space.log_bytes);
+        }
+    }
+    return space;
+}
+
 Status take_sizes(std::int32_t id, const kafka::DescribeLogDirsResponse& response,
                   Snapshot& snapshot) {
-    std::optional<std::int64_t>& free_bytes = snapshot.brokers[id].free_bytes;
+    Broker& broker = snapshot.brokers[id];
     for (const auto& directory : response.results) {
-        if (directory.usable_bytes >= 0) {
-            free_bytes = free_bytes.value_or(0) + std::min(directory.usable_bytes, kSizeMax);
+        if (const std::optional<Space> space = space_of(directory)) {
+            broker.spaces.push_back(*space);
         }
         for (const auto& topic : directory.topics) {
             for (const auto& row : topic.partitions) {
@@ -137,9 +153,7 @@ Status take_directories(const kafka::DescribeLogDirsResponse& response, Director
     for (const auto& listed : response.results) {
         Directory& directory = directories[listed.log_dir];
         directory.is_offline = kafka::error_from_wire(listed.error_code) != ErrorCode::none;
-        if (listed.usable_bytes >= 0) {
-            directory.free_bytes = listed.usable_bytes;
-        }
+        directory.space = space_of(listed);
         for (const auto& topic : listed.topics) {
             for (const auto& row : topic.partitions) {
                 const kafka::TopicPartition at{topic.name, PartitionId(row.partition_index)};

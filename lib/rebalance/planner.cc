@@ -7,6 +7,7 @@
 #include <ranges>
 
 #include "lib/base/collections.h"
+#include "lib/rebalance/room.h"
 
 namespace millrace::rebalance {
 namespace {
@@ -57,12 +58,18 @@ struct Host {
     std::size_t rack = 0;  // index of the first host of the rack; without one, its own
     bool is_live = false;
     bool leaves = false;
-    double room = HUGE_VAL;  // bytes that may still come. What leaves frees none: it may leave last
+    Room room{};             // What leaves frees none: it may leave last
+    double capacity = 0;     // bytes that its logs can have; 0 if that is unknown
+    double overfill = 0;     // bytes that must leave to bring its disks down to their marks
+    double extra_share = 0;  // bytes above the mean that it has when all disks are equally full
     double bytes = 0;
     double replicas = 0;
     double leaders = 0;
     double bytes_in = 0;   // a second, as leader or follower
     double bytes_out = 0;  // a second, as leader
+
+    // Its bytes, made comparable between disks of different sizes.
+    double disk() const { return bytes - extra_share; }
 };
 
 struct Topic {
@@ -127,6 +134,9 @@ class Planner {
         std::ranges::sort(x_busiest_first, {},
                           [](const Placement* one) { return std::pair(-one->bytes_in, one); });
         if (x_mode == Mode::full || x_mode == Mode::add) {
+            for (Placement* placement : x_largest_first) {
+                relieve_disks(*placement);
+            }
             balance_replicas();
         }
         for (int sweep = 0; sweep < kLeaderSweeps; ++sweep) {
@@ -162,8 +172,10 @@ class Planner {
             host.rack = broker.rack.empty() ? host.index
                                             : racks.emplace(broker.rack, host.index).first->second;
             host.leaves = x_mode == Mode::remove && contains(named, id);
-            if (broker.free_bytes) {
-                host.room = kFreeSpaceShare * static_cast<double>(*broker.free_bytes);
+            host.room = Room(broker.spaces);
+            for (const Space& space : broker.spaces) {
+                host.capacity += space.capacity();
+                host.overfill -= room_in(space);
             }
             if (host.is_live && !host.leaves && (x_mode != Mode::add || contains(named, id))) {
                 x_targets.push_back(&host);
@@ -217,12 +229,29 @@ class Planner {
         }
         staying = std::max(staying, 1.0);
         x_disk = Band::of_bytes(bytes / staying, kDiskTolerance, kDiskSlackBytes);
+        set_shares(bytes, bytes / staying);
         x_bytes_in = Band::of_bytes(bytes_in / staying, kTrafficTolerance, kTrafficSlackBytes);
         x_bytes_out = Band::of_bytes(bytes_out / staying, kTrafficTolerance, kTrafficSlackBytes);
         x_replicas = Band::of_counts(replicas / staying, kTolerance);
         x_leaders = Band::of_counts(static_cast<double>(x_placements.size()) / staying, kTolerance);
         for (auto& [name, topic] : x_topics) {
             topic.band = Band::of_counts(topic.total / staying, kTopicTolerance);
+        }
+    }
+
+    // If one broker does not report its space, all disks count as equally large.
+    void set_shares(double bytes, double mean) {
+        double capacity = 0;
+        for (const auto& [id, host] : x_hosts) {
+            if (host.is_live && !host.leaves) {
+                if (host.capacity == 0) {
+                    return;
+                }
+                capacity += host.capacity;
+            }
+        }
+        for (auto& [id, host] : x_hosts) {
+            host.extra_share = bytes * host.capacity / std::max(capacity, 1.0) - mean;
         }
     }
 
@@ -242,16 +271,17 @@ class Planner {
     // replica: an element of placement.hosts.
     void relocate(Placement& placement, Host*& replica, Host* to) {
         count(placement, *replica, -1);
+        replica->overfill -= placement.bytes;
         replica = to;
         count(placement, *to, 1);
-        to->room -= placement.bytes;
+        to->room.take(placement.bytes);
         x_budget -= placement.bytes;
         placement.has_moved = true;
     }
 
     // How full a host is for a replica of the partition, over all soft goals.
     double load(const Placement& placement, const Host& host) const {
-        return host.bytes / x_disk.high + host.bytes_in / x_bytes_in.high +
+        return host.disk() / x_disk.high + host.bytes_in / x_bytes_in.high +
                host.replicas / x_replicas.high +
                kTolerance * placement.topic->replicas[host.index] / placement.topic->band.high;
     }
@@ -261,7 +291,7 @@ class Planner {
         Host* best = nullptr;
         std::tuple<std::ptrdiff_t, bool, double> best_rank;
         for (Host* to : x_targets) {
-            const std::tuple rank(placement.rack_mates(from, to), to->room < placement.bytes,
+            const std::tuple rank(placement.rack_mates(from, to), !to->room.fits(placement.bytes),
                                   load(placement, *to));
             if (!placement.is_on(to) && (best == nullptr || rank < best_rank)) {
                 best = to;
@@ -291,13 +321,27 @@ class Planner {
                 return fmt::format("it has {} replicas and {} brokers would remain",
                                    placement.hosts.size(), x_targets.size());
             }
-            if (to->room < placement.bytes) {
+            if (!to->room.fits(placement.bytes)) {
                 return fmt::format("no broker that the racks allow has room for its {}",
                                    bytes_text(placement.present->bytes));
             }
             relocate(placement, from, to);
         }
         return "";
+    }
+
+    // Moves replicas off brokers whose disks are above their marks, whatever the soft goals say.
+    void relieve_disks(Placement& placement) {
+        for (Host*& from : placement.hosts) {
+            if (from->overfill <= 0 || placement.bytes == 0 || placement.bytes > x_budget) {
+                continue;
+            }
+            Host* to = best_target(placement, from);
+            if (to != nullptr && to->room.fits(placement.bytes) &&
+                placement.rack_mates(from, to) <= placement.rack_mates(from, from)) {
+                relocate(placement, from, to);
+            }
+        }
     }
 
     // Disks are evened out with the largest replicas, which takes the fewest moves; counts with the smallest, which takes the fewest
@@ -324,7 +368,7 @@ class Planner {
         const double topic_from = topic.replicas[from.index];
         const double topic_to = topic.replicas[to.index];
         const bool may_gain =
-            goal == Goal::disk ? x_disk.may_gain(from.bytes, to.bytes, placement.bytes)
+            goal == Goal::disk ? x_disk.may_gain(from.disk(), to.disk(), placement.bytes)
             : goal == Goal::bytes_in
                 ? x_bytes_in.may_gain(from.bytes_in, to.bytes_in, placement.bytes_in)
                 : x_replicas.may_gain(from.replicas, to.replicas) ||
@@ -332,7 +376,7 @@ class Planner {
         if (!may_gain) {
             return 0;
         }
-        const double disk = x_disk.relative_gain(from.bytes, to.bytes, placement.bytes);
+        const double disk = x_disk.relative_gain(from.disk(), to.disk(), placement.bytes);
         const double in = x_bytes_in.relative_gain(from.bytes_in, to.bytes_in, placement.bytes_in);
         if ((disk < 0 || in < 0) && (!may_trade || goal == Goal::counts)) {
             return 0;
@@ -357,7 +401,7 @@ class Planner {
                 const bool is_better =
                     gained > best_gain || (best != nullptr && gained == best_gain &&
                                            load(placement, *to) < load(placement, *best));
-                if (is_better && to->room >= placement.bytes && !placement.is_on(to) &&
+                if (is_better && to->room.fits(placement.bytes) && !placement.is_on(to) &&
                     placement.rack_mates(from, to) <= placement.rack_mates(from, from)) {
                     best = to;
                     best_gain = gained;

@@ -6,9 +6,6 @@
 
 namespace millrace::rebalance {
 
-// How much of the free space of a broker, or of a log directory, a plan may fill.
-inline constexpr double kFreeSpaceShare = 0.8;
-
 // Disks count as even within this share of their mean, or within so many bytes: smaller differences are not worth a move.
 inline constexpr double kDiskTolerance = 0.05;
 inline constexpr double kDiskSlackBytes = 64e6;

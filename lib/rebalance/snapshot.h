@@ -19,10 +19,21 @@ inline bool contains(const BrokerIds& ids, std::int32_t id) {
     return std::ranges::find(ids, id) != ids.end();
 }
 
+// The disk of a log directory. Brokers report it since Kafka 3.3 (KIP-827).
+struct Space {
+    std::int64_t free_bytes = 0;
+    std::int64_t log_bytes = 0;
+    std::int64_t total_bytes = 0;  // with the files of other programs
+    std::size_t log_count = 0;
+
+    // The bytes that logs can have.
+    double capacity() const { return static_cast<double>(free_bytes + log_bytes); }
+};
+
 // One log directory of a broker.
 struct Directory {
     bool is_offline = false;
-    std::optional<std::int64_t> free_bytes{};
+    std::optional<Space> space{};
     std::map<kafka::TopicPartition, std::int64_t> logs{};  // with their bytes
     std::set<kafka::TopicPartition> arriving{};            // being copied here
 };
@@ -30,9 +41,9 @@ using Directories = std::map<std::string, Directory>;                 // by path
 using DirectoryMoves = std::map<kafka::TopicPartition, std::string>;  // to this path
 
 struct Broker {
-    std::string rack;                        // empty: none
-    std::optional<std::int64_t> free_bytes;  // none: not reported (before Kafka 3.3, KIP-827)
-    Directories directories{};               // only where they were asked for
+    std::string rack;             // empty: none
+    std::vector<Space> spaces{};  // of the log directories that report theirs
+    Directories directories{};    // only where they were asked for
 };
 
 struct Partition {

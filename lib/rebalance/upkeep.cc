@@ -5,12 +5,10 @@
 #include <cmath>
 #include <tuple>
 
+#include "lib/rebalance/room.h"
+
 namespace millrace::rebalance {
 namespace {
-
-double room_in(const std::optional<std::int64_t>& free_bytes) {
-    return kFreeSpaceShare * static_cast<double>(free_bytes.value_or(INT64_MAX));
-}
 
 // Adds and takes away the replicas of one topic, and keeps count of what each broker has.
 class Replication {
@@ -24,7 +22,7 @@ class Replication {
             }
         }
         for (const auto& [id, broker] : snapshot.brokers) {
-            x_loads[id].room = room_in(broker.free_bytes);
+            x_loads[id].room = Room(broker.spaces);
         }
     }
 
@@ -55,7 +53,7 @@ class Replication {
     struct Load {
         std::int64_t of_topic = 0;
         std::int64_t replicas = 0;
-        double room = 0;  // bytes
+        Room room;
     };
 
     // How many of the other replicas are in the broker's rack.
@@ -88,7 +86,8 @@ class Replication {
         const auto bytes = static_cast<double>(partition.bytes);
         BrokerIds candidates;
         for (const auto& [id, broker] : x_snapshot.brokers) {
-            if (!contains(replicas, id) && !contains(x_avoided, id) && x_loads[id].room >= bytes) {
+            if (!contains(replicas, id) && !contains(x_avoided, id) &&
+                x_loads[id].room.fits(bytes)) {
                 candidates.push_back(id);
             }
         }
@@ -100,7 +99,7 @@ class Replication {
         });
         replicas.push_back(best);
         count(best, 1);
-        x_loads[best].room -= bytes;
+        x_loads[best].room.take(bytes);
         return true;
     }
 
@@ -115,7 +114,7 @@ std::map<std::string, double> rooms_of(const Directories& directories,
     std::map<std::string, double> rooms;
     for (const auto& [path, directory] : directories) {
         if (!named.contains(path) && !directory.is_offline) {
-            rooms[path] = room_in(directory.free_bytes);
+            rooms[path] = room_in(directory);
         }
     }
     return rooms;
@@ -141,17 +140,16 @@ std::vector<Disk> disks_of(const Directories& directories) {
         if (directory.is_offline) {
             continue;
         }
-        Disk& disk = disks.emplace_back(&path, &directory, 0, 0, room_in(directory.free_bytes));
+        Disk& disk = disks.emplace_back(&path, &directory, 0, 0, room_in(directory));
         for (const auto& [name, size] : directory.logs) {
             disk.bytes += static_cast<double>(size);
         }
         bytes += disk.bytes;
-        has_sizes = has_sizes && directory.free_bytes;
+        has_sizes = has_sizes && directory.space;
     }
     double capacity = 0;
     for (Disk& disk : disks) {
-        disk.share =
-            1 + (has_sizes ? disk.bytes + static_cast<double>(*disk.present->free_bytes) : 0);
+        disk.share = 1 + (has_sizes ? disk.present->space->capacity() : 0);
         capacity += disk.share;
     }
     for (Disk& disk : disks) {

@@ -111,7 +111,7 @@ TEST_CASE("leaders are evened out without copying") {
 
 TEST_CASE("a partition that cannot leave a broker says why") {
     Snapshot snapshot = cluster("aabb", {{0, 2}, {0, 1, 2, 3}, {0}, {0, 9}});
-    snapshot.brokers[1].free_bytes = kGB;
+    snapshot.brokers[1].spaces = {{kGB}};
     snapshot.partitions[at(2)].leader = -1;
     const Plan made = plan(snapshot, Mode::remove, {0}).value();
     REQUIRE(made.moves.empty());
@@ -126,8 +126,35 @@ TEST_CASE("a partition that cannot leave a broker says why") {
 
 TEST_CASE("no broker gets more than it has room for") {
     Snapshot snapshot = cluster("  ", std::vector<BrokerIds>(10, {0}));
-    snapshot.brokers[1].free_bytes = 3 * kGB;
+    snapshot.brokers[1].spaces = {{3 * kGB}};
     REQUIRE(plan(snapshot, Mode::full, {})->moves.size() == 2);
+}
+
+TEST_CASE("disks of different sizes become equally full") {
+    Snapshot snapshot = cluster("  ", std::vector<BrokerIds>(20, {0}));
+    snapshot.brokers[0].spaces = {{100 * kGB, 20 * kGB}};
+    snapshot.brokers[1].spaces = {{30 * kGB}};
+    REQUIRE(plan(snapshot, Mode::full, {})->after.ends_with("disk 4.0 GB to 16.0 GB"));
+}
+
+TEST_CASE("a replica must fit below the mark of one disk") {
+    Snapshot snapshot = cluster("  ", {{0}});
+    const auto moves_to = [&](std::vector<Space> spaces) {
+        snapshot.brokers[1].spaces = std::move(spaces);
+        return plan(snapshot, Mode::remove, {0})->blocked.empty();
+    };
+    REQUIRE(moves_to({{4 * kGB, 6 * kGB, 10 * kGB}}));
+    REQUIRE_FALSE(moves_to({{2 * kGB, 8 * kGB, 10 * kGB}}));
+    REQUIRE_FALSE(moves_to({{2 * kGB, 0, 10 * kGB}}));
+    REQUIRE_FALSE(moves_to({{kGB}, {kGB}, {kGB}}));
+    REQUIRE_FALSE(moves_to({{.free_bytes = 100 * kGB, .log_count = 1}, {kGB}}));
+    REQUIRE(moves_to({{15 * kGB, 0, 500 * kGB}}));  // a laptop that is 97 % full
+}
+
+TEST_CASE("replicas leave a disk above its mark, although bytes and counts are even") {
+    Snapshot snapshot = cluster("  ", {{0}, {0}, {1}, {1}});
+    snapshot.brokers[0].spaces = {{kGB / 10, 2 * kGB}};
+    REQUIRE(plan(snapshot, Mode::full, {})->moves == std::vector<Move>{{at(0), {0}, {1}}});
 }
 
 TEST_CASE("random clusters keep their racks, and few bytes move") {
@@ -199,8 +226,8 @@ TEST_CASE("excluded topics stay, and a plan copies no more than it may") {
 TEST_CASE("log directories are filled by their sizes, a few logs at a time") {
     Snapshot snapshot = cluster(" ", std::vector<BrokerIds>(4, {0}));
     Directories& directories = snapshot.brokers[0].directories;
-    directories = {{"/a", {.free_bytes = kGB}},
-                   {"/b", {.free_bytes = 15 * kGB}},
+    directories = {{"/a", {.space = Space{kGB, 4 * kGB}}},
+                   {"/b", {.space = Space{15 * kGB}}},
                    {"/c", {.is_offline = true}}};
     for (std::int32_t i = 0; i < 4; ++i) {
         directories["/a"].logs[at(i)] = kGB;

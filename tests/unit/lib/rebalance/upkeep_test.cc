@@ -59,8 +59,8 @@ TEST_CASE("preferred leaders are elected when in sync, and waited for only when 
 }
 
 TEST_CASE("a directory is emptied into those with the most room, a few logs at a time") {
-    Directories directories{{"/a", {.free_bytes = 1000}},
-                            {"/b", {.free_bytes = 900}},
+    Directories directories{{"/a", {.space = Space{1000}}},
+                            {"/b", {.space = Space{900}}},
                             {"/failed", {.is_offline = true}},
                             {"/old", {.logs = {{at(0), 500}, {at(1), 500}, {at(2), 10}}}}};
     REQUIRE(empty_directories(directories, {"/old"}, 2).moves ==
