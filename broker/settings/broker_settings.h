@@ -105,6 +105,9 @@ struct BrokerSettings {
     bool flush_before_ack = false;
     journal::Options journal;
     std::int32_t direct_write_bytes = 0;
+    std::int64_t disk_reserve_bytes = -1;
+    std::int64_t scrub_interval_ms = 0;
+    std::int64_t scrub_bytes_per_second = 0;
     std::int64_t retention_check_ms = 0;
     std::int64_t initial_task_delay_ms = 0;
     std::int64_t recovery_point_checkpoint_ms = 0;

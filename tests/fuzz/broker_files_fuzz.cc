@@ -8,6 +8,8 @@
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/producer_state.h"
+#include "broker/log/format/scrub_progress.h"
+#include "broker/log/format/segment_list.h"
 #include "broker/log/partition/log_retention.h"
 #include "broker/log/partition/partition_log.h"
 #include "lib/base/check.h"
@@ -94,9 +96,7 @@ void read_everything(World& world, PartitionLog& log) {
     (void)reader.aborted_transactions(log.log_start_offset(), log.log_end_offset());
     (void)reader.offset_for_timestamp(1000, log.log_end_offset());
     (void)reader.offset_of_max_timestamp();
-    prepare_retention(log.parts(), [&](const Result<MissingSegments>& missing) {
-        (void)apply_retention(log.parts(), missing.value_or(MissingSegments{}));
-    });
+    prepare_retention(log.parts(), [&](const Status&) { (void)apply_retention(log.parts()); });
     CHECK(config.segment_bytes > 0);
     world.disk.run_until_idle();
 }
@@ -180,6 +180,12 @@ void check_checkpoint(std::string_view text) {
     meter.check(text.size(), 160);
     CHECK(!offsets ||
           fuzz::holds(decode_offset_checkpoint(encode_offset_checkpoint(*offsets)), *offsets));
+    const auto segments = decode_segment_list(text);
+    CHECK(!segments || encode_segment_list(*segments) == text);
+    if (const Result<ScrubProgress> progress = decode_scrub_progress(text)) {
+        (void)progress->is_due({}, 0);
+        CHECK(decode_scrub_progress(encode_scrub_progress(*progress)));
+    }
 }
 
 void check_epochs(std::string_view text) {
