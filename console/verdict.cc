@@ -8,6 +8,7 @@
 
 #include "console/lag.h"
 #include "console/wording.h"
+#include "lib/kafka/disk_reserve.h"
 
 namespace millrace::console {
 namespace {
@@ -93,9 +94,10 @@ void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
         } else if (use > DiskUse::normal) {
             add(use == DiskUse::nearly_full,
                 fmt::format(
-                    "The disk of the log directory {} of broker {} is {}: {} of {} are free. A full directory goes offline.",
+                    "The disk of the log directory {} of broker {} is {}: {} of {} are free. Millrace refuses producers at its reserve, by default {}.",
                     directory.path, id, use == DiskUse::filling ? "filling" : "nearly full",
-                    size_text(directory.usable_bytes), size_text(directory.total_bytes)));
+                    size_text(directory.usable_bytes), size_text(directory.total_bytes),
+                    size_text(kafka::default_disk_reserve(directory.total_bytes))));
         }
     }
 }
@@ -196,7 +198,9 @@ DiskUse disk_use(const LogDirectory& directory) {
     }
     const auto free = static_cast<double>(directory.usable_bytes);
     const auto total = static_cast<double>(directory.total_bytes);
-    if (free < kNearlyFullShare * total) {
+    if (free < kNearlyFullShare * total ||
+        directory.usable_bytes <
+            kafka::disk_resume_mark(kafka::default_disk_reserve(directory.total_bytes))) {
         return DiskUse::nearly_full;
     }
     const bool is_filling =

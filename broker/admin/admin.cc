@@ -45,6 +45,20 @@ json retention_hold_of(const Node& node) {
     return hold;
 }
 
+void add_disk_troubles(Node& node, json& status) {
+    for (const log::LogDirectory* directory : node.directories()) {
+        if (!directory->online()) {
+            continue;
+        }
+        if (directory->space().level >= log::SpaceLevel::full) {
+            status["fullDirectories"].push_back(directory->path());
+        }
+        if (directory->oldest_write_age() > node.settings().replica_lag_max) {
+            status["hangingDirectories"].push_back(directory->path());
+        }
+    }
+}
+
 }  // namespace
 
 void add_status_route(Node& node, runtime::AdminHttp& http) {
@@ -61,6 +75,7 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"underReplicated", health.under_replicated},
                        {"knowsAdminTls", true},
                        {"cordoned", settings::cordoned_brokers(node.config())}};
+        add_disk_troubles(node, status);
         if (json hold = retention_hold_of(node); !hold.is_null()) {
             status["retentionHold"] = std::move(hold);
         }

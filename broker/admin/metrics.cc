@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "broker/admin/backup_metrics.h"
+#include "broker/admin/disk_metrics.h"
 #include "broker/admin/link_metrics.h"
 #include "broker/admin/service_metrics.h"
 #include "broker/api/call/links.h"
@@ -183,6 +184,7 @@ void write_directories(std::vector<log::LogDirectory*> directories, runtime::Met
     out.single("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that failed.",
                offline);
     write_journals(directories, out);
+    write_disk_metrics(directories, out);
     out.family("millrace_broker_log_directory_size_bytes", "Bytes of the logs in a directory.");
     for (const log::LogDirectory* directory : directories) {
         out.sample(runtime::label("directory", directory->path()), directory->size_bytes());

@@ -18,7 +18,7 @@ using replica::TopicCounter;
 // One partition, read once for all its series.
 struct Row {
     kafka::TopicPartition id;
-    std::int64_t size, start, end, segments, high_watermark, stable_lag, follower_lag;
+    std::int64_t size, start, end, segments, high_watermark, stable_lag, follower_lag, kept_records;
     std::int64_t leader, replicas, in_sync;
     std::int64_t leads, is_preferred, under_replicated, under_min, at_min, reassigning,
         offline;  // 0 or 1
@@ -42,6 +42,7 @@ Row row_of(const replica::Partition& partition) {
             .high_watermark = log.high_watermark(),
             .stable_lag = log.high_watermark() - log.last_stable_offset(),
             .follower_lag = partition.follower_lag(),
+            .kept_records = partition.kept_records(),
             .leader = state.leader,
             .replicas = replicas,
             .in_sync = in_sync,
@@ -123,10 +124,15 @@ void write_damage(const std::vector<Row>& rows, runtime::MetricText& out) {
 
 void write_partitions(std::vector<Row>& rows, runtime::MetricText& out) {
     std::int64_t lag_max = 0;
+    std::int64_t kept_records = 0;
     for (Row& row : rows) {
         row.labels = runtime::partition_labels(row.id.topic, row.id.partition.value());
         lag_max = std::max(lag_max, row.follower_lag);
+        kept_records += row.kept_records;
     }
+    out.single("millrace_broker_replica_kept_records",
+               "Committed offsets that followers keep although their leaders lack them.",
+               kept_records);
     out.single("kafka_server_replicamanager_partitioncount", "Partitions that this broker holds.",
                rows.size());
     for (const Column& column : kSums) {

@@ -388,6 +388,12 @@ reconcile::BrokerReport read_broker_report(const json& answer) {
         report.knows_tier = features.contains(kafka::info_of(kafka::Feature::tier).name);
         status.is_lowering = !report.lowering.empty();
     }
+    const auto paths = [&answer](std::string_view key) {
+        return to_set<std::string>(value_at(answer, {key}),
+                                   [](const json& path) { return text_at(path, {}); });
+    };
+    report.full_directories = paths("fullDirectories");
+    report.hanging_directories = paths("hangingDirectories");
     if (const json& hold = value_at(answer, {"retentionHold"}); hold.is_object()) {
         const auto figure = [&hold](std::string_view name) {
             const std::int64_t bytes = kube::number_at(hold, {name}, -1);

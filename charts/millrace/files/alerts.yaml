@@ -123,6 +123,30 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.namespace }}/{{ $labels.pod }} has {{ $value | humanizePercentage }} left in {{ $labels.directory }}."
+  - alert: MillraceDiskFull
+    expr: millrace_broker_log_directory_full{millrace_role="broker"} > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.directory }} of {{ $labels.namespace }}/{{ $labels.pod }} is full and takes no records."
+  - alert: MillraceDiskHanging
+    expr: millrace_broker_log_directory_oldest_write_seconds{millrace_role="broker"} > 10
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "A write to {{ $labels.directory }} of {{ $labels.namespace }}/{{ $labels.pod }} does not return."
+  - alert: MillraceScrubOverdue
+    expr: millrace_broker_log_scrub_overdue{millrace_role="broker"} > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.directory }} of {{ $labels.namespace }}/{{ $labels.pod }} was not verified within the scrub interval."
+  - alert: MillraceLeaderLacksRecords
+    expr: millrace_broker_replica_kept_records{millrace_role="broker"} > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.namespace }}/{{ $labels.pod }} has committed records that their leader lacks."
   - alert: MillraceStrayLogs
     expr: |-
       millrace_broker_log_directory_stray_logs{millrace_role="broker"} > 0

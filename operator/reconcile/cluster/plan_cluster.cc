@@ -7,6 +7,7 @@
 #include "operator/reconcile/cluster/broker_nodes.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
+#include "operator/reconcile/cluster/disk_trouble.h"
 #include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -243,6 +244,9 @@ api::Condition cluster_readiness(const ClusterInput& input, const ClusterPlan& p
         if (ready->status != "True") {
             return not_ready(ready->reason, fmt::format("pool {}: {}", name, ready->message));
         }
+    }
+    if (std::optional<api::Condition> trouble = disk_trouble(input.reports)) {
+        return *trouble;
     }
     if (std::optional<api::Condition> restore = restore_readiness(input, plan.status.restore)) {
         return *restore;

@@ -39,6 +39,8 @@ struct BrokerReport {
     // The names in the operator's certificate that it serves, with addresses as java_address()
     // spells them. None: it serves no such certificate, or its image does not tell.
     std::optional<std::set<std::string>> served_names{};
+    std::set<std::string> full_directories{};  // paths of log directories
+    std::set<std::string> hanging_directories{};
 };
 
 // The values that a broker has under one name of a setting, strongest first. Hidden ones are empty.

@@ -65,12 +65,13 @@ struct Cluster {
         return lag_of(state, group()).worst.hindrance;
     }
 
-    void disk(std::int32_t broker, std::int64_t logs, std::int64_t usable, std::int16_t error = 0) {
+    void disk(std::int32_t broker, std::int64_t logs, std::int64_t usable, std::int16_t error = 0,
+              std::int64_t total = 1000) {
         kafka::DescribeLogDirsResponse response{
             .results = {{.error_code = error,
                          .log_dir = "/d",
                          .topics = {{"t", {{.partition_size = logs}}}},
-                         .total_bytes = 1000,
+                         .total_bytes = total,
                          .usable_bytes = usable}}};
         state.take(broker, response, now);
     }
@@ -127,8 +128,15 @@ TEST_CASE_METHOD(Cluster, "A disk is reported before it is full") {
                                                                  {0, 90, "warning"},
                                                                  {0, 20, "critical"},
                                                                  {0, -1, "ok"}}));
-    disk(1, logs, usable);
+    constexpr std::int64_t kGB = 1'000'000'000;
+    disk(1, logs * kGB, usable < 0 ? usable : usable * kGB, 0, 1000 * kGB);
     REQUIRE(overview()["health"] == health);
+}
+
+TEST_CASE_METHOD(Cluster, "A small disk is critical at its reserve") {
+    disk(1, 0, 10'000'000, 0, 100'000'000);
+    REQUIRE(overview()["health"] == "critical");
+    REQUIRE(problems().contains("refuses producers at its reserve"));
 }
 
 TEST_CASE_METHOD(Cluster, "A hold on retention is a problem while it lasts") {

@@ -1,7 +1,7 @@
+#include "tests/unit/operator/reconcile/cluster.h"
 #include "operator/reconcile/cluster/broker_nodes.h"
 #include "operator/reconcile/nodes/claim_sizes.h"
 #include "operator/reconcile/nodes/nodes.h"
-#include "tests/unit/operator/reconcile/cluster.h"
 
 namespace millrace::kube_operator::reconcile::cluster_test {
 namespace {
@@ -90,6 +90,19 @@ TEST_CASE("a changed setting restarts one broker at a time, the controller last"
     plan = plan_cluster(input);
     REQUIRE(deleted_pods(plan) == std::vector<std::string>{"demo-brokers-2"});
     REQUIRE(plan.status.rollout.summary == "1/3");
+}
+
+TEST_CASE("a cluster with a full or hanging disk is not ready") {
+    ClusterInput input = settled(fresh(3), 0);
+    const auto ready = [&] {
+        return *api::find_condition(plan_cluster(input).status.conditions, "Ready");
+    };
+    REQUIRE(ready().status == "True");
+    input.reports[1].full_directories = {"/data"};
+    REQUIRE(ready().reason == "DiskFull");
+    REQUIRE(ready().message.starts_with("/data on broker 1 is full"));
+    input.reports[0].hanging_directories = {"/data"};
+    REQUIRE(ready().reason == "DiskHanging");
 }
 
 TEST_CASE("a roll waits while a partition has no leader") {
