@@ -17,6 +17,7 @@ namespace {
 constexpr Duration kLookEvery = 1s;
 constexpr Duration kRetryPause = 2s;
 constexpr Duration kCopyPauseMax = 600s;  // a copy that fails may have written a whole segment
+constexpr std::size_t kLooksForIsr = 10;  // a replica that has just returned may still join
 constexpr std::int32_t kFetchBytes = 1 << 20;
 constexpr std::int8_t kReadCommitted = 1;
 // Followers serve these versions of Fetch too, and they name topics.
@@ -31,9 +32,10 @@ Result<Bytes> records_of(const Result<kafka::FetchResponse>& response) {
     }
     const auto& answer = response->topics[0].partitions[0];
     if (answer.error_code != 0) {
-        return fail(Errc::conflict,
-                    fmt::format("the fetch failed with {}",
-                                kafka::name_of(kafka::error_from_wire(answer.error_code))));
+        const kafka::ErrorCode error = kafka::error_from_wire(answer.error_code);
+        return fail(
+            error == kafka::ErrorCode::offset_out_of_range ? Errc::not_found : Errc::conflict,
+            fmt::format("the fetch failed with {}", kafka::name_of(error)));
     }
     if (!answer.aborted_transactions || answer.aborted_transactions->empty()) {
         return Bytes(answer.records.bytes.begin(), answer.records.bytes.end());
@@ -107,10 +109,17 @@ void Repairs::look() {
 
 void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage, Tries& tries) {
     std::vector<std::pair<std::int32_t, runtime::Endpoint>> sources;
-    for (const std::int32_t id : partition.leadership().isr) {
+    // The damage itself may keep the others out of the ISR. They serve only committed batches too.
+    const bool is_alone = partition.leads() && partition.leadership().isr.size() == 1;
+    for (const std::int32_t id :
+         is_alone ? partition.leadership().replicas : partition.leadership().isr) {
         if (const auto endpoint = x_options.endpoint(id); endpoint && id != x_options.broker_id) {
             sources.emplace_back(id, *endpoint);
         }
+    }
+    if (is_alone && !sources.empty() && tries.count < kLooksForIsr) {
+        ++tries.count;
+        sources.clear();
     }
     const std::size_t count = sources.size() + (may_be_in_bucket(partition, damage) ? 1 : 0);
     if (count == 0) {
@@ -193,7 +202,20 @@ void Repairs::fetch_from_bucket(std::int64_t offset, log::RepairJob::Fetched the
 
 void Repairs::probed(const Result<Bytes>& batches) {
     Partition* partition = repaired_partition();
+    // Once for each damage: two damaged replicas must not take turns for ever.
+    const auto hand_over = [&] {
+        Tries& tries = x_damaged[{partition->id(), x_attempt->damage.segment_base_offset}];
+        if (partition->leads() && x_attempt->client && partition->leadership().isr.size() > 1 &&
+            !std::exchange(tries.has_handed_over, true)) {
+            x_hand_over.begin(*partition);
+        }
+    };
     if (!batches) {
+        // The other replica has deleted these records, and this one follows when that one leads.
+        if (partition != nullptr && batches.error().code == Errc::not_found &&
+            x_attempt->damage.offset == partition->log().log_start_offset()) {
+            hand_over();
+        }
         end(fail(batches.error()));
         return;
     }
@@ -202,11 +224,7 @@ void Repairs::probed(const Result<Bytes>& batches) {
                                              x_attempt->damage.offset)));
         return;
     }
-    // Once for each damage: two damaged replicas must not take turns for ever.
-    Tries& tries = x_damaged[{partition->id(), x_attempt->damage.segment_base_offset}];
-    if (partition->leads() && x_attempt->client && !std::exchange(tries.has_handed_over, true)) {
-        x_hand_over.begin(*partition);
-    }
+    hand_over();
     x_attempt->is_copying = true;
     const std::weak_ptr<bool> alive = x_alive;
     const runtime::ThreadGroup threads = partition->log().threads().background;

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
+#include <functional>
 
 #include "broker/journal/journal_directory.h"
+#include "broker/log/directory/give_up.h"
 #include "broker/log/directory/journal_replay.h"
 #include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
 namespace millrace::cli {
@@ -15,6 +19,9 @@ namespace log = broker::log;
 
 constexpr std::array kRecoverOptions{
     Option{"dry-run", "", "Print what would be done, and change nothing."},
+    Option{"give-up", "",
+           "The operands are damaged or missing .log files. Give up the records that they have "
+           "lost, and keep all others. Use it only if no replica has those records."},
 };
 constexpr Usage kRecoverUsage{
     .program = "millrace recover",
@@ -27,11 +34,14 @@ constexpr Usage kRecoverUsage{
     .operands = "directory...",
     .examples =
         "  millrace recover /var/lib/kafka/data\n"
-        "  millrace recover --dry-run /disk1/kafka /disk2/kafka\n",
+        "  millrace recover --dry-run /disk1/kafka /disk2/kafka\n"
+        "  millrace recover --give-up /var/lib/kafka/data/orders-0/00000000000000052000.log\n",
 };
 
+// The work runs after the replay, while the directory is locked.
 Result<log::JournalReplay> recover_directory(runtime::FileSystem& files,
-                                             const std::string& directory, log::ReplayMode mode) {
+                                             const std::string& directory, log::ReplayMode mode,
+                                             const std::function<Status()>& work = nullptr) {
     const auto entries = TRY(files.list(directory));
     const bool is_log_directory = std::ranges::any_of(entries, [](const auto& entry) {
         return entry.name == log::kMetaPropertiesFile || entry.name == log::kRecoveryPointFile ||
@@ -58,10 +68,43 @@ Result<log::JournalReplay> recover_directory(runtime::FileSystem& files,
         return fail(lock.error());
     }
     auto replay = log::replay_journal(files, directory, mode);
+    const Status worked = replay && work ? work() : Status{};
     if (lock && !has_lock_file) {
         TRY(files.remove(lock_path));
     }
+    TRY(worked);
     return replay;
+}
+
+Result<log::JournalReplay> give_up_segment(runtime::FileSystem& files, const std::string& file,
+                                           log::ReplayMode mode) {
+    std::error_code error;
+    const auto path = std::filesystem::absolute(file, error).lexically_normal();
+    const auto name = log::parse_segment_file_name(path.filename().string());
+    if (!name || path.extension() != log::kLogSuffix) {
+        return fail(Errc::invalid_argument,
+                    file + " is not a segment. Name a .log file in a partition's directory");
+    }
+    const log::GiveUpOrder order{.directory = path.parent_path().parent_path(),
+                                 .partition = path.parent_path().filename(),
+                                 .base_offset = name->base_offset,
+                                 .is_dry_run = mode == log::ReplayMode::dry_run};
+    return recover_directory(files, order.directory, mode, [&]() -> Status {
+        const log::GivenUp lost = TRY(log::give_up_records(files, order));
+        for (const auto& [first, last] : lost.ranges) {
+            print_flushed("{}: {} up the offsets {} to {}\n", file,
+                          order.is_dry_run ? "would give" : "gave", first, last);
+        }
+        if (lost.ranges.empty()) {
+            print_flushed("{}: {}\n", file,
+                          lost.was_damaged ? "the damage holds no known offset"
+                                           : "the segment is intact; nothing was changed");
+        }
+        if (!lost.kept_path.empty()) {
+            print_flushed("{}: the old file is kept as {}\n", file, lost.kept_path);
+        }
+        return {};
+    });
 }
 
 }  // namespace
@@ -75,11 +118,13 @@ int recover_directories(const Invocation& invocation) {
         return usage_error(invocation, "The log directory to recover is missing.");
     }
     const bool is_dry = options->has("dry-run");
+    const bool gives_up = options->has("give-up");
+    const auto mode = is_dry ? log::ReplayMode::dry_run : log::ReplayMode::apply;
     const auto files = runtime::make_posix_file_system();
     int status = exit_ok;
     for (const std::string& directory : options->operands()) {
-        const auto replay = recover_directory(
-            *files, directory, is_dry ? log::ReplayMode::dry_run : log::ReplayMode::apply);
+        const auto replay = gives_up ? give_up_segment(*files, directory, mode)
+                                     : recover_directory(*files, directory, mode);
         if (!replay) {
             failure(invocation, replay.error().message);
             status = exit_usage;
@@ -94,7 +139,7 @@ int recover_directories(const Invocation& invocation) {
                           is_dry ? "would replay" : "replayed", replay->bytes,
                           replay->restored.size(),
                           is_dry ? "; nothing was changed" : ", and removed the journal");
-        } else {
+        } else if (!gives_up) {
             print_flushed("{}: there is no journal, and nothing to do\n", directory);
         }
     }

@@ -68,6 +68,7 @@ class Checkpoints {
             facts.recovery_point = offset_in(x_recovery_points);
             facts.high_watermark = offset_in(x_high_watermarks);
             facts.log_start = offset_in(x_log_starts);
+            facts.cleaned_to = offset_in(x_cleaned);
             facts.was_compacted = x_cleaned.contains(*partition);
             facts.awaits_replay = x_awaiting_replay.contains(*partition);
         }

@@ -9,11 +9,11 @@
 #include "broker/log/format/epoch_check.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/leader_epochs.h"
+#include "broker/log/format/missing_segments.h"
 #include "broker/log/format/producer_state.h"
 #include "broker/log/format/tier_mark.h"
 #include "cli/verify/verify_indexes.h"
 #include "cli/verify/verify_segment.h"
-#include "lib/kafka/record.h"
 
 namespace millrace::cli {
 namespace {
@@ -27,7 +27,8 @@ constexpr std::size_t kInspectedBatchBytesMax = 16 << 20;
 constexpr std::string_view kReplaceReplica =
     "If another broker has this partition in sync, move this partition's directory out of log.dirs "
     "and start the broker: it copies the partition again. Otherwise restore the directory from a "
-    "backup, and keep the damaged one. See docs/operations/damage.md for ways to go on without a backup.";
+    "backup, and keep the damaged one. Without a backup, 'millrace recover --give-up' gives up the lost "
+    "records of a segment; see docs/operations/damage.md.";
 constexpr std::string_view kRebuildIndexes =
     "No record is lost. Delete the .index, .timeindex and .txnindex files of this segment; the "
     "broker rebuilds them.";
@@ -90,8 +91,8 @@ class PartitionCheck {
     Status check_epoch(FileWindow& file, SegmentWalk& walk, const log::BatchHeader& header);
     Status skip_fault(FileWindow& file, SegmentWalk& walk, const ProbedBatch& batch);
     Status report_indexes(const SegmentWalk& walk, IndexCheck& indexes);
-    Status check_gap(FileWindow& file, const SegmentWalk& walk);
-    void check_start();
+    void check_gap(const FileWindow& file, const SegmentWalk& walk);
+    Status check_missing(const std::vector<runtime::DirectoryEntry>& entries);
     void check_end();
 
     runtime::FileSystem& x_files;
@@ -100,7 +101,8 @@ class PartitionCheck {
     std::optional<log::TierMark> x_mark;  // of zeros if its file is damaged
     std::optional<kafka::Uuid> x_topic_id;
     std::map<std::int64_t, std::uint64_t> x_segments;  // sizes by base offset
-    std::set<std::int64_t> x_index_bases;
+    log::SegmentSizes x_missing;
+    log::SegmentSizes x_listed;
     // The highest base offset of the files that an interrupted compaction or deletion has left.
     std::int64_t x_last_leftover = -1;
     std::int64_t x_next_offset = 0;
@@ -112,11 +114,12 @@ class PartitionCheck {
 };
 
 Result<LocalPart> PartitionCheck::run() {
-    for (const runtime::DirectoryEntry& entry : TRY(x_files.list(x_facts.path))) {
+    const auto entries = TRY(x_files.list(x_facts.path));
+    for (const runtime::DirectoryEntry& entry : entries) {
         take_entry(entry);
     }
     follow_mark();
-    check_start();
+    TRY(check_missing(entries));
     for (auto at = x_segments.begin(); at != x_segments.end(); ++at) {
         const auto [base, size] = *at;
         const auto next = std::next(at);
@@ -168,7 +171,7 @@ void PartitionCheck::take_entry(const runtime::DirectoryEntry& entry) {
     } else if (name && !name->state.empty()) {
         x_last_leftover = std::max(x_last_leftover, name->base_offset);
     } else if (name && name->suffix != log::kSnapshotSuffix) {
-        x_index_bases.insert(name->base_offset);
+        return;  // an index is checked with its segment
     } else if (const Status checked = check_small_file(entry.name); !checked) {
         x_report.add_unreadable(checked.error());
     }
@@ -228,8 +231,6 @@ void PartitionCheck::follow_mark() {
     x_facts.log_start = std::max(x_facts.log_start, x_mark->start);
     if (x_segments.contains(x_mark->first_segment)) {
         x_segments.erase(x_segments.begin(), x_segments.find(x_mark->first_segment));
-        x_index_bases.erase(x_index_bases.begin(),
-                            x_index_bases.lower_bound(x_mark->first_segment));
     }
 }
 
@@ -261,7 +262,8 @@ Status PartitionCheck::check_segment(SegmentWalk& walk) {
     if (walk.damaged_stretches == 0) {
         TRY(report_indexes(walk, indexes));
     }
-    return check_gap(file, walk);
+    check_gap(file, walk);
+    return {};
 }
 
 Status PartitionCheck::take_batch(FileWindow& file, SegmentWalk& walk,
@@ -402,53 +404,52 @@ Status PartitionCheck::report_indexes(const SegmentWalk& walk, IndexCheck& index
 }
 
 // Compaction leaves gaps between segments, and the files do not say whether a topic is compacted.
-// A gap is damage only with evidence: the index of a segment that is gone, or a record without a
-// key before the gap, which compaction would have removed.
-Status PartitionCheck::check_gap(FileWindow& file, const SegmentWalk& walk) {
-    if (walk.is_last || !x_is_end_known || x_next_offset >= walk.offset_limit ||
-        x_last_leftover >= walk.base_offset || is_left_to_replay()) {
-        return {};
+void PartitionCheck::check_gap(const FileWindow& file, const SegmentWalk& walk) {
+    if (walk.is_last || !x_is_end_known || x_next_offset >= walk.offset_limit) {
+        return;
     }
-    const auto orphan = x_index_bases.upper_bound(walk.base_offset);
-    bool is_loss =
-        orphan != x_index_bases.end() && *orphan >= x_next_offset && *orphan < walk.offset_limit;
-    if (!is_loss && !x_facts.was_compacted && walk.last_batch) {
-        const std::size_t size =
-            std::min<std::uint64_t>(file.size() - *walk.last_batch, kInspectedBatchBytesMax);
-        if (const auto batch = kafka::BatchView::parse(TRY(file.read(*walk.last_batch, size)))) {
-            auto records = kafka::RecordReader::open(*batch, kInspectedBatchBytesMax);
-            is_loss = records && records->next() && !records->record().key;
-        }
+    x_open_transactions.clear();
+    if (x_last_leftover >= walk.base_offset || is_left_to_replay() ||
+        x_missing.lower_bound(x_next_offset) != x_missing.lower_bound(walk.offset_limit)) {
+        return;
     }
     const std::string what =
         fmt::format("{} at position {}: offsets {} to {} are missing before the next segment",
                     walk.path, file.size(), x_next_offset, walk.offset_limit - 1);
-    x_open_transactions.clear();
-    if (is_loss) {
+    if (!x_facts.was_compacted && x_listed[walk.base_offset] > file.size()) {
         report_loss(walk.offset_limit, what, kReplaceReplica);
     } else if (!x_facts.was_compacted && !is_deleted_up_to(walk.offset_limit)) {
         x_report.add(Severity::note, what,
                      "This is normal for a compacted topic. For any other topic a segment is lost: "
                      "copy the partition from another replica.");
     }
-    return {};
 }
 
-// Retention renames a segment together with its indexes, so an index that is left below the first
-// segment shows that something else has removed the segment. A crash may leave one as well.
-void PartitionCheck::check_start() {
-    const auto orphan = x_index_bases.upper_bound(x_last_leftover);
-    if (x_segments.empty() || orphan == x_index_bases.end() ||
-        *orphan >= x_segments.begin()->first || is_deleted_up_to(x_segments.begin()->first)) {
-        return;
+Status PartitionCheck::check_missing(const std::vector<runtime::DirectoryEntry>& entries) {
+    log::SegmentCensus census = TRY(log::take_census(
+        x_files, x_facts.path, entries,
+        {.was_closed = x_facts.was_shut_down,
+         .is_compacted = x_facts.was_compacted,
+         .log_start = x_facts.log_start,
+         .cleaned_to = x_facts.cleaned_to,
+         .synced_end = x_facts.awaits_replay ? x_facts.recovery_point : INT64_MAX}));
+    x_missing = census.missing;
+    x_listed = census.list.value_or(log::SegmentList()).sizes;
+    census.present.merge(census.missing);
+    for (const auto& [base_offset, size] : x_missing) {
+        x_report.add(Severity::damage,
+                     fmt::format("{}: the segment is missing, so offsets {} to {} are missing",
+                                 segment_path(base_offset), base_offset,
+                                 census.present.upper_bound(base_offset)->first - 1),
+                     "Start the broker: it fetches the segment from another replica. If none has "
+                     "it, restore the file, or name it to 'millrace recover --give-up'.");
     }
-    x_report.add(
-        x_facts.was_shut_down ? Severity::damage : Severity::note,
-        fmt::format(
-            "{}: the segment is missing, but its index is there; the log begins at offset {}",
-            segment_path(*orphan), x_segments.begin()->first),
-        fmt::format("If its records were due for deletion, delete its index files. {}",
-                    kReplaceReplica));
+    if (census.missing_tail) {
+        x_report.add(Severity::note,
+                     segment_path(*census.missing_tail) + ": the segment is missing",
+                     "Unless the log was truncated, it has lost its newest records.");
+    }
+    return {};
 }
 
 void PartitionCheck::check_end() {

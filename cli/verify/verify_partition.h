@@ -19,6 +19,7 @@ struct PartitionFacts {
     std::int64_t recovery_point = 0;  // everything below it was synced
     std::int64_t high_watermark = 0;  // everything below it was committed
     std::int64_t log_start = 0;       // everything below it was deleted
+    std::int64_t cleaned_to = 0;      // where the last compaction ended
     bool was_compacted = false;       // the cleaner has a checkpoint for it
     bool awaits_replay = false;       // the journal has records that its segments may lack
 };

@@ -18,6 +18,7 @@ struct MemoryFileSystem::Node {
     std::uint64_t dirty_from = UINT64_MAX;
     std::uint64_t dirty_to = 0;
     std::uint64_t writes_lost = 0;
+    std::optional<std::uint64_t> unreadable_position;
 
     void write(std::uint64_t offset, BytesView piece) {
         const std::uint64_t end = offset + piece.size();
@@ -77,6 +78,10 @@ class MemoryFile : public File, public runtime::DirectWriter {
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override {
         TRY(alive());
         ++x_files.x_calls.reads;
+        if (const auto bad = x_node->unreadable_position;
+            bad >= offset && *bad < offset + buffer.size()) {
+            return fail(Errc::io_error, "cannot read " + x_path);
+        }
         if (offset >= x_node->bytes.size()) {
             return std::size_t{0};
         }
@@ -374,6 +379,10 @@ Bytes MemoryFileSystem::contents(const std::string& path) const {
     const auto found = x_files.find(path);
     CHECK(found != x_files.end(), "a test reads a file that is not there");
     return found->second->bytes;
+}
+
+void MemoryFileSystem::make_unreadable(const std::string& path, std::uint64_t position) {
+    x_files.at(path)->unreadable_position = position;
 }
 
 void MemoryFileSystem::lose_write(const std::string& path) {

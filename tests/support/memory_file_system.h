@@ -50,6 +50,8 @@ class MemoryFileSystem : public runtime::FileSystem {
 
     // A write to the file fails after it was accepted. As on Linux, each open file hears of that at its next sync, once.
     void lose_write(const std::string& path);
+    // Every read_at of this byte fails, also after a rename or a crash.
+    void make_unreadable(const std::string& path, std::uint64_t position);
 
     // The whole of a file as a reader sees it now; CHECKs that it is there.
     Bytes contents(const std::string& path) const;

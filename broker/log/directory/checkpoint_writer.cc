@@ -142,7 +142,7 @@ void CheckpointWriter::save(std::span<const std::string_view> names) {
 void CheckpointWriter::written(std::string_view name, const Status& status) {
     if (status) {
         x_postponed.erase(name);
-    } else if (status.error().code == Errc::busy) {
+    } else if (status.error().code == Errc::busy || status.error().code == Errc::disk_full) {
         x_stored.erase(name);
         x_postponed.insert(name);
         x_runtime.loop.run_after(kCheckpointRetryPause,

@@ -1,5 +1,5 @@
 // Keeps the checkpoint files of one log directory up to date with its logs. A file is written only
-// when its text has changed, on the disk pool, and again later when no descriptor was free.
+// when its text has changed, on the disk pool, and again later when no descriptor or byte was free.
 #pragma once
 
 #include <deque>

@@ -293,6 +293,7 @@ Status DirectoryLoad::load_logs() {
     for (Folder& folder : folders) {
         const TopicPartition& partition = folder.partition;
         folder.hints.clean = x_loaded.was_clean;
+        folder.hints.must_have_segment = true;
         TRY(find_recovery_point(folder, recovery_points, checkpoint_millis));
         folder.hints.log_start_offset = known(starts, partition);
         folder.hints.high_watermark = known(watermarks, partition);

@@ -4,6 +4,7 @@
 
 #include "broker/log/format/batch_header.h"
 #include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/lost_files.h"
 #include "broker/log/partition/replay.h"
 #include "lib/base/check.h"
 
@@ -121,7 +122,10 @@ Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
             ? log.tier().write_mark({current.log_start_offset(), copy.ends().first_segment})
             : log.tier().remove_mark());
     log.segments().set_high_watermark(current.high_watermark());
-    log.segments().set_cleaned_to(current.cleaned_to());
+    if (copy.cleaned_to() != current.cleaned_to()) {
+        log.segments().set_cleaned_to(current.cleaned_to());
+        TRY(save_segment_list(log));
+    }
     copy.set_suspect(current.is_suspect());
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
     log.producers().copy_from(from.producers());

@@ -80,7 +80,7 @@ bool RetentionChecks::is_eligible(const PartitionLog& log) {
     return !log.failed();
 }
 
-void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSegments> missing) {
+void RetentionChecks::go_on(const TopicPartition& from, bool has_loaded) {
     if (!x_is_working()) {
         return;
     }
@@ -90,7 +90,7 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
         if (!is_eligible(log)) {
             continue;
         }
-        const bool is_loaded = missing && next->first == from;
+        const bool is_loaded = has_loaded && next->first == from;
         if (!is_loaded && !is_ready_for_retention(log.parts())) {
             load(log);
             return;
@@ -98,8 +98,7 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
         if (!log.config().is_retention_held) {
             log.parts().producers().expire(x_options.producer_id_expiration_ms);
         }
-        if (apply_retention(log.parts(), is_loaded ? *missing : MissingSegments{})
-                .value_or(false)) {
+        if (apply_retention(log.parts()).value_or(false)) {
             break;  // more may be due, so the next turn goes on with this log
         }
     }
@@ -111,14 +110,13 @@ void RetentionChecks::go_on(const TopicPartition& from, std::optional<MissingSeg
 }
 
 void RetentionChecks::load(PartitionLog& log) {
-    prepare_retention(
-        log.parts(),
-        x_life.guard([this, partition = log.partition()](const Result<MissingSegments>& missing) {
-            if (!missing) {  // it was changed meanwhile, or descriptors are short
-                x_passed_over.insert(partition);
-            }
-            go_on(partition, missing.value_or(MissingSegments{}));
-        }));
+    prepare_retention(log.parts(),
+                      x_life.guard([this, partition = log.partition()](const Status& loaded) {
+                          if (!loaded) {  // it was changed meanwhile, or descriptors are short
+                              x_passed_over.insert(partition);
+                          }
+                          go_on(partition, true);
+                      }));
 }
 
 }  // namespace millrace::broker::log

@@ -33,8 +33,8 @@ class RetentionChecks {
     std::size_t unassigned_count() const;
 
  private:
-    // `missing` is set if the indexes of the log `from` have just been loaded.
-    void go_on(const TopicPartition& from, std::optional<MissingSegments> missing = std::nullopt);
+    // has_loaded says that the indexes of the log `from` have just been loaded.
+    void go_on(const TopicPartition& from, bool has_loaded = false);
     bool is_eligible(const PartitionLog& log);
     void load(PartitionLog& log);
     void warn_of_unassigned();

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "broker/log/files/no_wait.h"
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 #include "lib/runtime/block_reservation.h"
 #include "lib/runtime/direct_files.h"
 #include "lib/runtime/page_advice.h"
@@ -34,6 +36,9 @@ LogFile::LogFile(std::shared_ptr<FileQueue> queue, std::string name, std::uint64
       x_disk_name(std::move(name)) {}
 
 LogFile::~LogFile() {
+    if (x_is_counted) {
+        --x_queue->x_open_files->unreadable_segments();
+    }
     close();
     drop_pieces(0, x_memory.size());
 }
@@ -142,6 +147,9 @@ std::uint64_t LogFile::cut_memory(std::uint64_t size) {
     }
     x_buffer = {};  // readers and queued writes may still hold the bytes behind the cut
     x_size = size;
+    if (size == 0) {
+        x_harm = Harm::none;
+    }
     x_written = std::min(x_written, size);
     x_written_back = std::min(x_written_back, size);
     x_released = std::min(x_released, size);
@@ -151,7 +159,7 @@ std::uint64_t LogFile::cut_memory(std::uint64_t size) {
 Status LogFile::truncate(std::uint64_t size) {
     const std::uint64_t cuts = cut_memory(size);
     return x_queue->run([self = shared_from_this(), cuts, size](runtime::FileSystem&) -> Status {
-        const auto descriptor = TRY(self->open_descriptor());
+        const auto descriptor = TRY(self->open_to_change(size));
         TRY(descriptor->file->truncate(size));
         self->note_written(cuts, size);
         return {};
@@ -205,7 +213,7 @@ Status LogFile::remove() {
 
 Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
                       std::span<const SharedBytes> pieces, std::size_t bytes, Bytes* direct_tail) {
-    const auto descriptor = TRY(open_descriptor());
+    const auto descriptor = TRY(open_to_change(position));
     std::vector<BytesView> views;
     views.reserve(pieces.size());
     for (const SharedBytes& piece : pieces) {
@@ -296,9 +304,83 @@ Result<std::uint64_t> LogFile::size() {
     return x_size;
 }
 
+void LogFile::note_harm(Harm harm) {
+    if (x_harm.exchange(harm) != harm && !path().ends_with(kDeletedSuffix)) {
+        x_queue->x_has_new_harm = true;
+    }
+}
+
+// Decides whether the error of a read concerns this file or its whole directory.
+Error LogFile::classify(Error error) {
+    if (error.code == Errc::not_found && written_bytes() > 0) {
+        note_harm(Harm::missing);
+    }
+    if (!is_failed_read(error)) {
+        return error;
+    }
+    note_harm(Harm::unreadable);
+    auto& count = x_queue->x_open_files->unreadable_segments();
+    if (path().ends_with(kLogSuffix) && !x_is_counted.exchange(true)) {
+        ++count;
+    }
+    if (count > kUnreadableSegmentsMax) {
+        error.message +=
+            fmt::format("; {} segments are unreadable, so replace the disk", count.load());
+    } else {
+        error.code = Errc::malformed;
+    }
+    return error;
+}
+
+// Succeeds if the error says that a file of the log is gone, and its log directory is not. The
+// caller holds x_naming.
+Status LogFile::accept_loss(const Error& error) {
+    const auto name = parse_segment_file_name(x_disk_name);
+    if (!name || !name->state.empty()) {
+        return fail(error);
+    }
+    return x_queue->restore_folder(error);
+}
+
+Result<std::shared_ptr<LogFile::Descriptor>> LogFile::open_to_change(std::uint64_t size) {
+    auto descriptor = open_descriptor();
+    if (descriptor) {
+        return descriptor;
+    }
+    std::unique_lock naming(x_queue->x_naming);
+    TRY(accept_loss(descriptor.error()));
+    if (size > 0) {
+        note_harm(Harm::missing);
+    }
+    runtime::FileSystem& files = x_queue->x_open_files->files();
+    const std::string lost = x_queue->disk_path(x_disk_name);
+    log_warning("log", "{} was removed, and is created again without its {} bytes", lost, size);
+    TRY(TRY(files.open(lost, runtime::OpenMode::create))->truncate(size));
+    if (const Status synced = as_failed_sync(files.sync_directory(runtime::parent_of(lost)));
+        !synced) {
+        (void)files.remove(lost);  // or a retry would skip the sync
+        return fail(synced.error());
+    }
+    naming.unlock();
+    return open_descriptor();
+}
+
 Status LogFile::check_exists() {
-    TRY(open_descriptor());
-    return {};
+    const auto descriptor = open_descriptor();
+    return descriptor ? Status{} : fail(classify(descriptor.error()));
+}
+
+// A failure may be transient, so only the second one counts.
+Result<std::size_t> LogFile::read_written(std::uint64_t offset, std::span<std::byte> buffer) {
+    const auto read = [&]() -> Result<std::size_t> {
+        return TRY(open_descriptor())->file->read_at(offset, buffer);
+    };
+    auto count = read();
+    if (!count && is_failed_read(count.error()) && x_harm == Harm::none) {
+        log_warning("log", "{}; check the disk", count.error().message);
+        count = read();
+    }
+    return count ? count : fail(classify(count.error()));
 }
 
 Result<std::size_t> LogFile::read_at(std::uint64_t offset, std::span<std::byte> buffer) {
@@ -309,12 +391,11 @@ Result<std::size_t> LogFile::read_at(std::uint64_t offset, std::span<std::byte> 
     const Parts found = parts(offset, buffer.size(), NoWaitScope::uses_recent_batches());
     std::size_t count = 0;
     if (found.file_bytes > 0) {
-        const auto descriptor = TRY(open_descriptor());
         const std::span<std::byte> front = buffer.first(found.file_bytes);
-        if (must_not_wait && !descriptor->file->read_cached_at(offset, front)) {
+        if (must_not_wait && !TRY(open_descriptor())->file->read_cached_at(offset, front)) {
             return would_block();
         }
-        count = must_not_wait ? front.size() : TRY(descriptor->file->read_at(offset, front));
+        count = must_not_wait ? front.size() : TRY(read_written(offset, front));
         if (count < found.file_bytes) {
             return count;
         }
@@ -356,6 +437,7 @@ Result<std::shared_ptr<LogFile::Descriptor>> LogFile::open_descriptor() {
 }
 
 void LogFile::close() {
+    x_harm = Harm::none;  // another file may take the name
     std::unique_lock lock(x_mutex);
     const auto descriptor = std::exchange(x_descriptor, {}).lock();
     lock.unlock();
@@ -390,8 +472,12 @@ Status LogFile::sync_written() {
     if (!descriptor) {
         const std::lock_guard naming(x_queue->x_naming);
         const bool is_dropped = x_disk_name.empty() || x_disk_name.ends_with(kDeletedSuffix);
-        const Status failed = fail(descriptor.error());
-        return is_dropped ? ignore_missing(failed) : failed;
+        if (is_dropped) {
+            return ignore_missing(fail(descriptor.error()));
+        }
+        TRY(accept_loss(descriptor.error()));
+        note_harm(Harm::missing);
+        return {};
     }
     Descriptor& open = **descriptor;
     const std::lock_guard syncing(open.syncing);

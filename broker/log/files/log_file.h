@@ -2,6 +2,11 @@
 // belong to the thread that uses that queue. Any thread may read: bytes that are not yet written
 // come from memory, and the file is opened under the name that it has at that moment.
 // In a NoWaitScope the reading calls that would block fail with Errc::would_block instead.
+//
+// A read fails with not_found if the file is missing, and with malformed if the disk cannot deliver
+// the bytes. Both are damage of this file alone. It fails with io_error, which takes the directory
+// offline, only if it is not permitted or if many segments are unreadable. A write to a missing
+// file creates it again, with zeros for the lost bytes.
 #pragma once
 
 #include <memory>
@@ -20,6 +25,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     static constexpr std::size_t kSharedBytesMin = 8 << 10;
     // The cache keeps about this much of the end of a file.
     static constexpr std::size_t kCachedBytes = 64 << 10;
+    static constexpr int kUnreadableSegmentsMax = 16;  // in one log directory
+    enum class Harm : std::uint8_t { none, unreadable, missing };
 
     LogFile(std::shared_ptr<FileQueue> queue, std::string name, std::uint64_t size);
     ~LogFile() override;
@@ -28,6 +35,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
 
     std::string path() const;
     FileQueue& queue() const { return *x_queue; }
+    // What has happened to the file since it was last empty.
+    Harm harm() const { return x_harm; }
 
     // Creates the file or empties it. It stays closed until it is used.
     Status create();
@@ -67,7 +76,7 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     // Opens the file for such a reader. Blocks. A file without written bytes may not exist yet.
     // Errors: not_found, io_error, busy (only the reserve of descriptors is left).
     Result<std::shared_ptr<runtime::File>> open();
-    // These two block. Errors: not_found, io_error, busy.
+    // These two block. Errors: not_found, malformed, io_error, busy.
     Status check_exists();
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override;
     Result<std::uint64_t> size() override;
@@ -105,6 +114,11 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     };
 
     Result<std::shared_ptr<Descriptor>> open_descriptor();
+    Result<std::shared_ptr<Descriptor>> open_to_change(std::uint64_t size);
+    Result<std::size_t> read_written(std::uint64_t offset, std::span<std::byte> buffer);
+    Error classify(Error error);
+    void note_harm(Harm harm);
+    Status accept_loss(const Error& error);
     std::shared_ptr<Descriptor> find_descriptor() const;
     void append_copy(std::span<const BytesView> parts, std::size_t bytes);
     void append_shared(const SharedBytes& bytes);
@@ -118,6 +132,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     void note_written(std::uint64_t cuts, std::uint64_t size);
 
     std::shared_ptr<FileQueue> x_queue;
+    runtime::Atomic<Harm> x_harm = Harm::none;
+    runtime::Atomic<bool> x_is_counted = false;  // as an unreadable segment
 
     mutable runtime::Mutex
         x_mutex;  // never held during a call to the disk; taken before the queue's

@@ -24,6 +24,7 @@ Result<std::shared_ptr<OpenFiles::Descriptor>> OpenFiles::open(const std::string
     const auto closer = x_closer.lock();
     auto descriptor = std::make_shared<Descriptor>();
     descriptor->file = closer ? closer->share(std::move(file)) : std::move(file);
+    descriptor->path = path;
     descriptor->is_reserved = is_short;
     if (!is_short && x_open_max > 0) {
         Cache::node_type evicted;
@@ -59,11 +60,18 @@ void OpenFiles::forget(const Descriptor& descriptor) {
 
 void OpenFiles::close_idle() {
     Cache closed;
-    const std::lock_guard lock(x_mutex);
+    std::unique_lock lock(x_mutex);
     for (auto next = x_cache.begin(); next != x_cache.end();) {
         const auto at = next++;
         if (!at->second->is_used.exchange(false) && !at->second->is_unsynced) {
             closed.insert(x_cache.extract(at));
+        }
+    }
+    const Cache busy = x_cache;
+    lock.unlock();
+    for (const auto& [number, descriptor] : busy) {
+        if (!x_files.is_present(descriptor->path).value_or(true)) {
+            forget(*descriptor);
         }
     }
 }

@@ -19,6 +19,7 @@ class OpenFiles {
     // The file stays open while the cache or any user holds this.
     struct Descriptor {
         std::shared_ptr<runtime::File> file;
+        std::string path;          // when it was opened
         std::uint64_t number = 0;  // its place in the cache
         bool is_reserved = false;  // it took the reserve, and must be closed soon
         runtime::Atomic<bool> is_used = true;
@@ -40,12 +41,15 @@ class OpenFiles {
     // Errors: not_found, io_error, busy (no descriptor is free).
     Result<std::shared_ptr<Descriptor>> open(const std::string& path);
     void forget(const Descriptor& descriptor);
-    // Closes the files that were not used since the last call.
+    // Closes the files that were not used since the last call, and those that have lost their name,
+    // so that the next use notices a removal. Blocks.
     void close_idle();
     // Returns false if the cache was empty.
     bool close_all();
     std::size_t open_count() const;
     runtime::FileSystem& files() { return x_files; }
+    // How many segments of the directory have unreadable blocks. LogFile counts them.
+    runtime::Atomic<int>& unreadable_segments() { return x_unreadable_segments; }
 
  private:
     using Cache = std::map<std::uint64_t, std::shared_ptr<Descriptor>>;
@@ -59,6 +63,7 @@ class OpenFiles {
     Cache x_cache;
     std::uint64_t x_opened = 0;
     std::uint64_t x_clock_hand = 0;
+    runtime::Atomic<int> x_unreadable_segments = 0;
 };
 
 }  // namespace millrace::broker::log

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/epoch_check.h"
 #include "lib/wire/crc32c.h"
 #include "lib/wire/reader.h"
@@ -143,9 +144,11 @@ Result<BytesView> BatchCursor::window(std::uint64_t position, std::size_t size) 
                         static_cast<std::ptrdiff_t>(x_buffer.size() - kept));
         x_buffer_at = position;
         x_buffer.resize(std::min(wanted, x_limit - position));
-        const auto count = x_file->read_at(position + kept, std::span(x_buffer).subspan(kept));
-        x_buffer.resize(kept + count.value_or(0));
-        TRY(count);
+        auto read = read_up_to_damage(*x_file, position + kept, std::span(x_buffer).subspan(kept));
+        x_buffer.resize(kept + (read ? read->size : 0));
+        if (const ReadablePart part = TRY(std::move(read)); x_buffer.size() < size) {
+            x_read_error = part.damage;
+        }
     }
     const std::size_t from = position - x_buffer_at;
     return BytesView(x_buffer).subspan(from, std::min(size, x_buffer.size() - from));
@@ -171,7 +174,7 @@ Result<std::optional<BatchHeader>> BatchCursor::peek(std::uint64_t position) {
         return parse_batch_header(BytesView(x_buffer).subspan(position - x_buffer_at, wanted));
     }
     Bytes bytes(wanted);
-    bytes.resize(TRY(x_file->read_at(position, bytes)));
+    bytes.resize(TRY(read_up_to_damage(*x_file, position, bytes)).size);
     return parse_batch_header(bytes);
 }
 
@@ -232,9 +235,14 @@ Result<std::optional<BatchHeader>> BatchCursor::next_intact() {
         return std::nullopt;
     }
     const std::size_t wanted = std::min<std::uint64_t>(kBatchHeaderBytes, x_limit - x_position);
+    x_read_error.reset();
     const auto header = parse_batch_header(TRY(window(x_position, wanted)));
     if (const std::string_view reason = TRY(find_fault(header)); !reason.empty()) {
-        x_fault = {x_position, x_next_offset, std::string(reason)};
+        x_fault = {x_position, x_next_offset, std::string(reason), x_read_error.has_value()};
+        if (x_read_error) {
+            x_fault->reason =
+                x_read_error->code == Errc::not_found ? kMissingFile : x_read_error->message;
+        }
         return std::nullopt;
     }
     x_batch = x_position;

@@ -77,6 +77,7 @@ struct BatchFault {
     std::uint64_t position = 0;
     std::int64_t offset = 0;  // the batches that were read before the position end here
     std::string reason;
+    bool is_unreadable = false;  // the bytes are unknown, so they are no torn write
 };
 
 // The batches directly before and after one in its file, as far as they are known.
@@ -85,6 +86,7 @@ struct BatchNeighbors {
     std::optional<BatchHeader> after;
 };
 
+inline constexpr std::string_view kMissingFile = "the file is missing";
 inline constexpr std::string_view kWrongChecksum = "the checksum of the batch is wrong";
 inline constexpr std::string_view kWrongEpoch = "the leader epoch of the batch is wrong";
 inline constexpr std::string_view kWrongOffset = "the offset of the batch is out of order";
@@ -149,6 +151,7 @@ class BatchCursor {
     std::int64_t x_next_offset = 0;
     std::int64_t x_end_offset = std::numeric_limits<std::int64_t>::max();
     std::optional<BatchFault> x_fault;
+    std::optional<Error> x_read_error;  // it has cut the bytes of this batch short
     Reporter x_reporter;
 };
 

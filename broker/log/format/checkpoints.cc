@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "broker/journal/journal_directory.h"
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/log.h"
 #include "lib/base/properties.h"
@@ -73,7 +74,12 @@ Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {
 
 Result<std::optional<OffsetCheckpoint>> read_offset_checkpoint(runtime::FileSystem& files,
                                                                const std::string& path) {
-    const auto bytes = files.read_file(path, kCheckpointBytesMax);
+    auto bytes = files.read_file(path, kCheckpointBytesMax);
+    // A bad block is damage too. But without the log starts, deleted records would be served again.
+    if (!bytes && is_failed_read(bytes.error()) && !path.ends_with(kLogStartFile) &&
+        files.open(path, runtime::OpenMode::read_write)) {
+        bytes = read_replaceable_file(files, path, kCheckpointBytesMax);
+    }
     if (bytes ? bytes->empty() : bytes.error().code == Errc::not_found) {
         return std::nullopt;
     }

@@ -32,7 +32,7 @@ struct SegmentFileName {
 std::optional<SegmentFileName> parse_segment_file_name(std::string_view name);
 
 // "<segment>.log.replaced-<milliseconds>": a segment as it was before a repair. Neither Apache
-// Kafka nor this broker reads or removes it. While it is being written it has the second name.
+// Kafka nor this broker reads or removes it. Older releases wrote it under the second name.
 std::string replaced_file_name(std::int64_t base_offset, std::int64_t now_millis);
 bool is_replaced_file(std::string_view name);
 inline constexpr std::string_view kUnfinishedCopyFile = "millrace.repair.tmp";

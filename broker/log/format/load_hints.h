@@ -22,6 +22,7 @@ struct LoadHints {
     SyncBy sync_by = SyncBy::log;
     std::uint64_t jitter_seed = 0;  // random, for segment.jitter.ms
     bool is_untouched = false;  // no file has come or gone since the directory was closed in order
+    bool must_have_segment = false;  // the folder was found, and is not being created
 };
 
 }  // namespace millrace::broker::log

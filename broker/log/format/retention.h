@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string_view>
 
@@ -23,9 +22,6 @@ struct SegmentFacts {
         return largest_timestamp >= 0 ? largest_timestamp : modified_millis;
     }
 };
-
-// The base offsets of segments whose files are missing. They age by their last known file time.
-using MissingSegments = std::set<std::int64_t>;
 
 // One run drops at most so many segments; the next run goes on. Bounds the indexes that a run opens.
 inline constexpr std::size_t kRetentionLooksAhead = 64;

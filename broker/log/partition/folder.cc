@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/segment/segment_walk.h"
@@ -39,6 +40,17 @@ Result<std::optional<std::int64_t>> end_of_swap(LogParts& log, std::int64_t base
     return swap->damage() && size_of(name) ? std::nullopt : std::optional(end);
 }
 
+// A repair removes the indexes of a segment before it offers the new file, and keeps the old one.
+Status keep_repaired_file(LogParts& log, std::int64_t base_offset) {
+    runtime::FileSystem& files = log.context().files;
+    if (TRY(files.is_present(log.path_of(segment_file_name(base_offset, kTimeIndexSuffix))))) {
+        return {};
+    }
+    return ignore_missing(
+        files.rename(log.path_of(segment_file_name(base_offset, kLogSuffix)),
+                     log.path_of(replaced_file_name(base_offset, log.now_millis()))));
+}
+
 using NamedFiles = std::vector<std::pair<SegmentFileName, std::string>>;
 
 // A .swap is a finished output of the cleaner, unless a .cleaned at or below says that its group
@@ -61,6 +73,7 @@ Result<std::set<std::int64_t>> finish_swaps(LogParts& log, const NamedFiles& swa
             damaged.insert(base);
             continue;
         }
+        TRY(keep_repaired_file(log, base));
         for (const auto& entry : TRY(log.context().files.list(log.directory()))) {
             const auto file = parse_segment_file_name(entry.name);
             const bool covered = file && file->state.empty() && file->suffix != kSnapshotSuffix &&
@@ -151,7 +164,8 @@ Status remove_torn_snapshots(LogParts& log, std::vector<runtime::DirectoryEntry>
             continue;
         }
         const std::string path = log.path_of(entry.name);
-        const Bytes bytes = TRY(log.context().files.read_file(path, kSnapshotBytesMax));
+        const Bytes bytes =
+            TRY(read_replaceable_file(log.context().files, path, kSnapshotBytesMax));
         if (!decode_producer_snapshot(bytes)) {
             log_warning("log", "{} was not written completely, and is removed", path);
             torn.push_back(entry.name);
@@ -172,6 +186,11 @@ Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from) {
         if (file && (file->state.empty() || file->state == kSwapSuffix)) {
             return runtime::fail_broken_link(log.path_of(entry.name));
         }
+        const auto swap =
+            entry.name.ends_with(kSwapSuffix) ? parse_segment_file_name(entry.name) : std::nullopt;
+        if (swap) {
+            content.late_txn_indexes.insert(swap->base_offset);
+        }
     }
     content.compacted = TRY(settle_interrupted_work(log, entries));
     TRY(remove_torn_snapshots(log, entries, unsynced_from));
@@ -187,27 +206,26 @@ Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from) {
             }
         }
     }
-    std::vector<std::string> orphans;
+    std::vector<std::string> unfinished;
     for (const auto& entry : entries) {
         const auto file = parse_segment_file_name(entry.name);
-        if (file && file->suffix != kSnapshotSuffix && !logs.contains(file->base_offset)) {
-            if (file->suffix == kOffsetIndexSuffix) {
-                log_warning("log", "{} has no segment, and is removed", log.path_of(entry.name));
-            }
-            orphans.push_back(entry.name);
-        } else if (entry.name == kUnfinishedCopyFile || entry.name.ends_with(kReturningSuffix)) {
-            orphans.push_back(entry.name);
+        if (entry.name == kUnfinishedCopyFile || entry.name.ends_with(kReturningSuffix)) {
+            unfinished.push_back(entry.name);
         } else if (file && file->suffix == kTxnIndexSuffix &&
                    entry.modified_millis > content.newest_snapshot.modified_millis) {
             content.late_txn_indexes.insert(file->base_offset);
         }
     }
-    TRY(remove_all(log, orphans));
+    TRY(remove_all(log, unfinished));
     for (const std::int64_t offset : content.snapshots) {
         // After a kill it may be in the page cache only.
         log.durability().note_snapshot(offset, offset >= unsynced_from);
     }
-    std::erase_if(content.segments, [&](const auto& item) { return !logs.contains(item.first); });
+    content.orphans.swap(content.segments);
+    for (const std::int64_t base_offset : logs) {
+        content.segments.insert(content.orphans.extract(base_offset));
+    }
+    content.entries = std::move(entries);
     return content;
 }
 

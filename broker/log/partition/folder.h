@@ -12,6 +12,8 @@ namespace millrace::broker::log {
 // The files in the folder of a partition, by what is to be done with them.
 struct FolderContent {
     std::map<std::int64_t, SegmentFiles> segments;
+    std::map<std::int64_t, SegmentFiles> orphans;  // indexes without a .log file
+    std::vector<runtime::DirectoryEntry> entries;
     Snapshots snapshots;
     runtime::DirectoryEntry newest_snapshot;
     bool has_epochs = false;
@@ -19,11 +21,11 @@ struct FolderContent {
     bool has_tier_mark = false;
     bool has_indexes = false;          // at least one, of any kind
     std::set<std::int64_t> compacted;  // segments that have lately taken the place of others
-    // Segments whose transaction index was changed after the newest snapshot.
+    // Segments whose transaction index was changed after the newest snapshot, or by a swap.
     std::set<std::int64_t> late_txn_indexes;
 };
 
-// Removes .deleted and .cleaned files, finishes or undoes swaps, removes indexes without a segment.
+// Removes .deleted and .cleaned files, and finishes or undoes swaps.
 // Snapshots from the offset unsynced_from on are verified, and removed if they are torn.
 Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from);
 

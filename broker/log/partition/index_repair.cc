@@ -39,9 +39,9 @@ class IndexRepair {
         const auto stored = TRY(read_sound_aborts(segment, end));
         const bool is_damaged =
             !stored || files.txn_index_bytes.value_or(0) % TxnIndex::kEntryBytes != 0;
-        const bool is_in_doubt = files.txn_index_bytes
-                                     ? x_content.late_txn_indexes.contains(at->first)
-                                     : segment.size() > 0 && TRY(may_have_lost_txn_index());
+        const bool is_in_doubt =
+            files.is_missing || x_content.late_txn_indexes.contains(at->first) ||
+            (!files.txn_index_bytes && segment.size() > 0 && TRY(may_have_lost_txn_index()));
         // The transaction index comes first, so that a crash in between leaves the reason to try
         // again.
         if (lacks_others || is_damaged || is_in_doubt) {

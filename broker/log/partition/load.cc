@@ -1,9 +1,11 @@
 #include "broker/log/partition/load.h"
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/cut.h"
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/log_retention.h"
+#include "broker/log/partition/lost_files.h"
 #include "broker/log/partition/recovery.h"
 #include "broker/log/partition/replay.h"
 #include "broker/log/partition/stray.h"
@@ -44,7 +46,7 @@ bool has_records(const LogParts& log) {
 
 Status load_topic_id(LogParts& log) {
     const std::string path = log.path_of(kPartitionMetadataFile);
-    const Bytes bytes = TRY(log.context().files.read_file(path, kSmallFileBytesMax));
+    const Bytes bytes = TRY(read_replaceable_file(log.context().files, path, kSmallFileBytesMax));
     const auto id = decode_partition_metadata(as_text(bytes));
     if (id && !id->is_zero()) {
         log.note_topic_id(*id);
@@ -61,7 +63,7 @@ Status start_segment(LogParts& log, std::int64_t base_offset) {
 }
 
 // The offset behind the last batch, from the last index entry on. False: the end is not in order.
-Result<bool> find_end(LogParts& log) {
+Result<bool> find_end(LogParts& log, std::int64_t closed_at) {
     Segment& active = log.segments().active();
     TRY(active.ensure_indexes(log.config().index_interval_bytes));
     log.segments().set_end(active.base_offset());
@@ -73,6 +75,11 @@ Result<bool> find_end(LogParts& log) {
     walk.expect_offsets(active.base_offset(), offset_limit_of(active.base_offset()));
     while (const auto header = TRY(walk.next_intact())) {
         log.segments().set_end(header->next_offset());
+    }
+    if (walk.fault() && walk.fault()->is_unreadable && closed_at > log.segments().end_offset()) {
+        (void)active.note_damage(*walk.fault());
+        log.segments().set_end(closed_at);
+        return true;
     }
     return walk.at_end();
 }
@@ -137,7 +144,7 @@ Result<bool> find_or_recover_end(LogParts& log, ProducerReplay& producers, const
         // A log that has grown behind its last snapshot may end in a batch with a damaged offset.
         const bool has_last_snapshot =
             !snapshots.empty() && *snapshots.rbegin() == hints.recovery_point;
-        if (TRY(find_end(log)) &&
+        if (TRY(find_end(log, hints.recovery_point)) &&
             !(has_last_snapshot && log.segments().end_offset() > hints.recovery_point)) {
             return true;
         }
@@ -231,7 +238,25 @@ Result<std::int64_t> follow_tier_mark(LogParts& log, FolderContent& content) {
     return mark.start;
 }
 
-Status load_files(LogParts& log, LoadHints hints) {
+// Without its mark a tiered log would begin at its first segment. The epochs know the true start.
+Status restore_tier_mark(LogParts& log, const SegmentCensus& census, LoadHints& hints) {
+    if (!census.list || !census.list->is_tiered || log.tier().is_marked() ||
+        census.present.empty() || !census.list->sizes.contains(log.segments().begin()->first) ||
+        log.epochs().entries().empty()) {
+        return {};
+    }
+    const TierMark mark{
+        std::max(hints.log_start_offset, log.epochs().entries().front().start_offset),
+        log.segments().begin()->first};
+    if (mark.start >= mark.first_segment) {
+        return {};
+    }
+    log_warning("log", "{} is missing, and is written again", log.path_of(kTierMarkFile));
+    hints.log_start_offset = mark.start;
+    return log.tier().write_mark(mark);
+}
+
+Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
     // Logs are opened on several threads, which cannot share the generator of the loop.
     Random random(hints.jitter_seed);
     if (!hints.is_untouched && !TRY(log.context().files.is_present(log.directory()))) {
@@ -242,12 +267,14 @@ Status load_files(LogParts& log, LoadHints hints) {
     for (const auto& [base_offset, files] : content.segments) {
         log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
     }
+    census = TRY(adopt_missing_segments(log, hints, content));
     log.producers().set_snapshots(content.snapshots);
     if (content.has_tier_mark) {
         hints.log_start_offset =
             std::max(hints.log_start_offset, TRY(follow_tier_mark(log, content)));
     }
     content.has_epochs = content.has_epochs && TRY(load_epochs(log));
+    TRY(restore_tier_mark(log, census, hints));
     if (content.has_metadata) {
         TRY(load_topic_id(log));
     }
@@ -278,6 +305,7 @@ Status load_end_if_needed(LogParts& log) {
 }  // namespace
 
 Status create_log(LogParts& log) {
+    watch_for_lost_files(log);
     log.durability().note_unsynced({.parent = true});
     TRY(start_segment(log, 0));
     if (log.context().has_stale_checkpoints) {
@@ -288,10 +316,13 @@ Status create_log(LogParts& log) {
 
 Status load_log(LogParts& log, const LoadHints& hints) {
     log.segments().set_cleaned_to(hints.cleaned_to);
-    TRY(load_files(log, hints));
+    SegmentCensus census;
+    TRY(load_files(log, hints, census));
     if (log.segments().cleaned_to().value_or(0) > log.segments().end_offset()) {
         log.segments().set_cleaned_to(std::nullopt);  // later records there were never compacted
     }
+    TRY(update_segment_list(log, census));
+    watch_for_lost_files(log);
     return load_end_if_needed(log);
 }
 

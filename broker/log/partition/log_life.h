@@ -24,11 +24,13 @@ class LogLife {
     const std::optional<Error>& failure() const { return x_failure; }
     // Whether records that this replica has acknowledged may be missing.
     bool is_suspect() const { return x_is_suspect; }
+    bool is_only_replica() const { return x_is_only_replica; }
 
     void end_loading() { x_is_loading = false; }
     void set_paused(bool is_paused);
     void close() { x_is_closed = true; }
     void set_suspect(bool is_suspect) { x_is_suspect = is_suspect; }
+    void set_only_replica(bool is_only) { x_is_only_replica = is_only; }
     // Notes the first failure and tells the log directory. Returns the error.
     std::unexpected<Error> take_offline(const Error& error);
     // For work that leaves the log in order when it finds no descriptor, and is tried again.
@@ -52,6 +54,7 @@ class LogLife {
     bool x_is_closed = false;
     bool x_is_discarded = false;
     bool x_is_suspect = false;
+    bool x_is_only_replica = false;
     std::function<void()> x_observer;
     std::vector<runtime::Task> x_blocked_appends;
 };

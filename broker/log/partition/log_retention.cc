@@ -20,18 +20,9 @@ SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
     return std::next(segments.begin(), static_cast<std::ptrdiff_t>(count));
 }
 
-Status load_for_retention(LogView& view, Segment& segment, MissingSegments& missing) {
-    Status indexed = view.load_indexes(segment);
-    if (!indexed && indexed.error().code == Errc::not_found) {
-        missing.insert(segment.base_offset());  // somebody has removed it; the disk is not at fault
-        return {};
-    }
-    return indexed;
-}
-
-Result<bool> retain(LogParts& log, const MissingSegments& missing) {
+Result<bool> retain(LogParts& log) {
     const SegmentSet& segments = log.segments();
-    const std::vector<SegmentFacts> facts = retention_facts(segments, missing, log.now_millis());
+    const std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
     const RetentionPlan plan = plan_retention(facts, log.config(),
                                               {.log_start = segments.start_offset(),
                                                .high_watermark = segments.high_watermark(),
@@ -64,10 +55,9 @@ struct Expired {
 };
 
 // The high watermark may still be behind after a start, so the log end takes its place.
-Expired find_expired(const SegmentSet& segments, LogConfig config, const MissingSegments& missing,
-                     std::int64_t now_millis) {
+Expired find_expired(const SegmentSet& segments, LogConfig config, std::int64_t now_millis) {
     config.is_retention_held = false;
-    const std::vector<SegmentFacts> facts = retention_facts(segments, missing, now_millis);
+    const std::vector<SegmentFacts> facts = retention_facts(segments, now_millis);
     const RetentionPlan plan =
         plan_retention(facts, config,
                        {segments.start_offset(), segments.end_offset(), now_millis, facts.size(),
@@ -78,7 +68,7 @@ Expired find_expired(const SegmentSet& segments, LogConfig config, const Missing
     }
     if (plan.drop < facts.size() && config.cleanup_delete && config.retention_ms >= 0) {
         const std::int64_t next = facts[plan.drop].base_offset;
-        if (!segments.at(next).has_indexes() && !missing.contains(next)) {
+        if (!segments.at(next).has_indexes()) {
             expired.undecided_offset = next;
         }
     }
@@ -87,14 +77,13 @@ Expired find_expired(const SegmentSet& segments, LogConfig config, const Missing
 
 }  // namespace
 
-std::vector<SegmentFacts> retention_facts(const SegmentSet& segments,
-                                          const MissingSegments& missing, std::int64_t now_millis) {
+std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64_t now_millis) {
     std::vector<SegmentFacts> facts;
     for (auto at = segments.begin(); at != segments.end(); ++at) {
         SegmentFacts& fact = facts.emplace_back(segments.facts_of(at));
         if (at->second->has_indexes()) {
             fact.largest_timestamp = at->second->largest_timestamp().timestamp;
-        } else if (!missing.contains(at->first)) {
+        } else {
             fact.largest_timestamp = now_millis;
         }
     }
@@ -114,44 +103,40 @@ bool is_ready_for_retention(const LogParts& log) {
                        [](const auto& segment) { return segment.second->has_indexes(); });
 }
 
-void prepare_retention(LogParts& log, std::function<void(const Result<MissingSegments>&)> then) {
-    const auto missing = std::make_shared<MissingSegments>();
-    const auto load = [missing](LogView& view) -> Status {
+void prepare_retention(LogParts& log, std::function<void(const Status&)> then) {
+    const auto load = [](LogView& view) -> Status {
         for (const auto& [base_offset, segment] : view.segments()) {
-            TRY(load_for_retention(view, *segment, *missing));
+            TRY(view.load_indexes(*segment));
         }
         return {};
     };
     look_up(log, {.last_offset = std::prev(end_of_retention(log.segments()))->first}, load,
-            [missing, then = std::move(then)](const Status& status) {
-                then(status ? Result<MissingSegments>(*missing) : fail(status.error()));
-            });
+            std::move(then));
 }
 
-Result<bool> apply_retention(LogParts& log, const MissingSegments& missing) {
+Result<bool> apply_retention(LogParts& log) {
     if (!log.life().is_working() || log.claims().is_rewriting() || log.life().is_paused()) {
         return false;
     }
-    const Result<bool> dropped = retain(log, missing);
+    const Result<bool> dropped = retain(log);
     return dropped ? dropped : log.life().take_offline_unless_busy(dropped.error());
 }
 
 std::optional<std::uint64_t> expired_bytes(const LogParts& log) {
-    const Expired expired = find_expired(log.segments(), log.config(), {}, log.now_millis());
+    const Expired expired = find_expired(log.segments(), log.config(), log.now_millis());
     return expired.undecided_offset ? std::nullopt : std::optional(expired.bytes);
 }
 
 Result<std::uint64_t> read_expired_bytes(LogView& view) {
     const SegmentSet& segments = view.segments();
-    for (MissingSegments missing;;) {
-        const Expired expired =
-            find_expired(segments, view.config(), missing, view.source().now_millis);
+    for (;;) {
+        const Expired expired = find_expired(segments, view.config(), view.source().now_millis);
         if (!expired.undecided_offset) {
             return expired.bytes;
         }
         auto at = segments.all().find(*expired.undecided_offset);
         for (std::size_t i = 0; i < kIndexesLoadedAtOnce && at != segments.end(); ++i, ++at) {
-            TRY(load_for_retention(view, *at->second, missing));
+            TRY(view.load_indexes(*at->second));
         }
     }
 }

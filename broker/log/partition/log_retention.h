@@ -15,18 +15,17 @@ class LogParts;
 class LogView;
 class SegmentSet;
 
-// A segment whose indexes are not loaded counts as new, unless its file is missing.
-std::vector<SegmentFacts> retention_facts(const SegmentSet& segments,
-                                          const MissingSegments& missing, std::int64_t now_millis);
+// A segment whose indexes are not loaded counts as new.
+std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64_t now_millis);
 // Drops the segments and producer snapshots before a segment. The start of the log stays.
 Status drop_segments_below(LogParts& log, std::int64_t base_offset);
 
 bool is_ready_for_retention(const LogParts& log);
 // Errors: those of look_up.
-void prepare_retention(LogParts& log, std::function<void(const Result<MissingSegments>&)> then);
+void prepare_retention(LogParts& log, std::function<void(const Status&)> then);
 // Returns whether it has deleted a segment. It waits while the log is rewritten or paused. An error
 // other than busy takes the log offline.
-Result<bool> apply_retention(LogParts& log, const MissingSegments& missing = {});
+Result<bool> apply_retention(LogParts& log);
 
 // The bytes that retention would delete without the hold. The first returns nothing if it lacks
 // indexes, which the second loads.

@@ -21,14 +21,8 @@ Status check_readable(const LogParts* log) {
 
 Status load_indexes_of_view(LogView& view) {
     for (const auto& [base_offset, segment] : view.segments()) {
-        Status loaded = view.load_indexes(*segment);
-        if (loaded) {
-            const auto first = segment->first_timestamp();
-            loaded = first ? Status{} : fail(first.error());
-        }
-        if (!loaded && loaded.error().code != Errc::not_found) {
-            return loaded;
-        }
+        TRY(view.load_indexes(*segment));
+        TRY(segment->first_timestamp());
     }
     return {};
 }
@@ -109,6 +103,7 @@ void LookUp::take_copies(LogParts& log) {
 // counts only for segments that are unchanged.
 Status LookUp::take_findings(LogParts* log) {
     TRY(check_readable(log));
+    log->queue()->report_harm();
     SegmentSet& copies = x_copies->segments;
     if (log->segments().generation() != copies.generation()) {
         return log_has_changed();
@@ -125,7 +120,7 @@ Status LookUp::take_findings(LogParts* log) {
         }
     }
     if (!x_status && x_status.error().code == Errc::io_error) {
-        return log->life().take_offline(x_status.error());  // as in Kafka, another replica leads
+        return log->life().take_offline(x_status.error());  // see log_file.h
     }
     if (has_changed) {
         return log_has_changed();

@@ -111,6 +111,9 @@ bool PartitionLog::is_suspect() const {
 void PartitionLog::set_suspect(bool is_suspect) {
     x_parts->life().set_suspect(is_suspect);
 }
+void PartitionLog::set_only_replica(bool is_only) {
+    x_parts->life().set_only_replica(is_only);
+}
 void PartitionLog::set_on_progress(std::function<void()> tell) {
     x_parts->life().set_observer(std::move(tell));
 }

@@ -78,6 +78,7 @@ class PartitionLog {
     // keeps it over restarts until the owner withdraws it.
     bool is_suspect() const;
     void set_suspect(bool is_suspect);
+    void set_only_replica(bool is_only);  // the partition is assigned to no other broker
     // Told on the loop at the end of each turn in which something was appended or asked for, after every sync, and when the log
     // has failed: the ends may have moved. It may let the log go.
     void set_on_progress(std::function<void()> tell);

@@ -69,6 +69,26 @@ std::int64_t last_segment_needed(LogParts& log, std::int64_t offset) {
     return at->first;
 }
 
+// Where no repair is possible, consumers pass over segments that were removed from the middle of a
+// stopped log, as in Kafka. Those stay damaged, so the files can still be put back.
+std::int64_t pass_removed_segments(LogParts& log, std::int64_t offset) {
+    const SegmentSet& segments = log.segments();
+    if (!log.life().is_only_replica() || log.config().has_remote_storage) {
+        return offset;
+    }
+    for (auto at = segments.floor(offset);
+         at != segments.end() && at->second->was_missing_at_start() &&
+         at->first > segments.start_offset();
+         ++at) {
+        offset = segments.end_of(at);
+        log_limited(LogLevel::warning, "log", log.loop().now(),
+                    "{} has no segment with the offsets {} to {}, and no other replica, so "
+                    "consumers skip them",
+                    log.directory(), at->first, offset - 1);
+    }
+    return offset;
+}
+
 // Whether the records from this offset on can be assumed to be in the page cache.
 bool is_fresh_from(LogParts& log, std::int64_t offset) {
     return offset >= log.durability().uncached_end() &&
@@ -359,7 +379,7 @@ std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request
     if (read->is_remote()) {
         read->read_remote(x_log);
     } else {
-        read->read_local(x_log, request.range.offset);
+        read->read_local(x_log, pass_removed_segments(x_log, request.range.offset));
     }
     return read;
 }

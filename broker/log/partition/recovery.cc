@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/epoch_check.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/cut.h"
@@ -32,21 +33,21 @@ Result<bool> was_left_by_java(LogParts& log) {
         return false;
     }
     Bytes last_entry(OffsetIndex::kEntryBytes);
-    const std::size_t count = TRY((*file)->read_at(size - last_entry.size(), last_entry));
-    return count == last_entry.size() && last_entry == Bytes(OffsetIndex::kEntryBytes);
+    const auto count = (*file)->read_at(size - last_entry.size(), last_entry);
+    return !count || last_entry == Bytes(OffsetIndex::kEntryBytes);
 }
 
 Result<bool> is_zero_from(Segment& segment, std::uint64_t position) {
-    const auto file = TRY(segment.file());
+    LogFile& file = *segment.log_file();
     Bytes window;
     for (; position < segment.size(); position += kRecoveryWindowBytes) {
         window.resize(kRecoveryWindowBytes);
-        window.resize(TRY(file->read_at(position, window)));
+        window.resize(TRY(read_past_damage(file, position, window)));
         if (std::ranges::any_of(window, [](std::byte value) { return value != std::byte{}; })) {
             return false;
         }
     }
-    return true;
+    return file.harm() == LogFile::Harm::none;
 }
 
 // Scans one segment, and builds its indexes, the epochs and the producer state on the way.
@@ -64,6 +65,11 @@ struct SegmentScan {
     bool has_batch_behind_fault = false;
     std::optional<BatchHeader> last_taken = std::nullopt;
 
+    // Whether the scan has stopped at a fault that no crash explains.
+    bool is_at_damage() const {
+        return fault && (next_offset < bounds.synced_end || fault->is_unreadable);
+    }
+
     // Damage in synced records is passed over when an intact batch follows it.
     Status run() {
         const auto aborted_before = TRY(read_sound_aborts(segment, offset_limit));
@@ -75,11 +81,10 @@ struct SegmentScan {
             if (!follows_damage) {
                 first_fault = fault;
             }
-            const auto file = TRY(segment.file());
-            const auto found = TRY(find_intact_batch(file, fault->position + 1, segment.size(),
-                                                     next_offset, offset_limit));
+            const auto found = TRY(find_intact_batch(segment.log_file(), fault->position + 1,
+                                                     segment.size(), next_offset, offset_limit));
             has_batch_behind_fault = found.has_value();
-            if (!found || next_offset >= bounds.synced_end) {
+            if (!found || !is_at_damage()) {
                 break;
             }
             (void)segment.note_damage(*fault);
@@ -93,8 +98,7 @@ struct SegmentScan {
             fault = first_fault;
             has_batch_behind_fault = true;
         }
-        const bool may_lack_markers =
-            producers.state().last_unread() >= 0 || (fault && next_offset < bounds.synced_end);
+        const bool may_lack_markers = producers.state().last_unread() >= 0 || is_at_damage();
         if (!may_lack_markers || !aborted_before || aborted_before->empty()) {
             return {};
         }
@@ -190,8 +194,7 @@ class Recovery {
           x_stored_epochs(log.epochs()) {}
 
     Status run() {
-        // Before the scan trims the indexes. A copy of the .log files alone has none.
-        x_may_have_holes = TRY(was_left_by_java(x_log)) || !x_content.has_indexes;
+        x_may_have_holes = TRY(may_have_holes(x_log, x_content));
         const auto first = first_to_recover(x_log, x_bounds);
         bool has_damage = false;
         for (auto at = first; at != x_log.segments().end(); ++at) {
@@ -230,7 +233,7 @@ class Recovery {
         x_log.segments().set_end(scan.next_offset);
         if (scan.fault && is_synced && scan.next_offset == next->first) {
             TRY(cut(at, scan, next));  // no offset is missing
-        } else if (scan.fault && !is_last && scan.next_offset < x_bounds.synced_end) {
+        } else if (!is_last && scan.is_at_damage()) {
             (void)segment.note_damage(*scan.fault);
             x_producers.note_unread(scan.next_offset);
         } else if (scan.fault) {
@@ -259,10 +262,12 @@ class Recovery {
                    std::max(x_bounds.synced_end, x_log.segments().cleaned_to().value_or(0));
     }
 
-    Result<bool> has_intact_batch(SegmentSet::Iterator first, SegmentSet::Iterator last) const {
+    Result<bool> may_have_intact_batch(SegmentSet::Iterator first,
+                                       SegmentSet::Iterator last) const {
         for (auto at = first; at != last; ++at) {
-            const auto file = TRY(at->second->file());
-            if (TRY(find_intact_batch(file, 0, at->second->size(), 0, kNoLimit))) {
+            const auto& file = at->second->log_file();
+            if (TRY(find_intact_batch(file, 0, at->second->size(), 0, kNoLimit)) ||
+                file->harm() != LogFile::Harm::none) {
                 return true;
             }
         }
@@ -276,7 +281,8 @@ class Recovery {
         const BatchFault& fault = *scan.fault;
         const bool is_torn = scan.next_offset >= x_bounds.synced_end &&
                              !scan.has_batch_behind_fault &&
-                             !TRY(has_intact_batch(std::next(at), last));
+                             segment.log_file()->harm() == LogFile::Harm::none &&
+                             !TRY(may_have_intact_batch(std::next(at), last));
         if (is_torn) {
             log_warning("log",
                         "{}: at position {} {}; this unfinished write of {} bytes is cut off",
@@ -310,6 +316,11 @@ class Recovery {
 };
 
 }  // namespace
+
+// A copy of the .log files alone has no indexes.
+Result<bool> may_have_holes(LogParts& log, const FolderContent& content) {
+    return TRY(was_left_by_java(log)) || !content.has_indexes;
+}
 
 SegmentSet::Iterator first_to_recover(LogParts& log, const RecoveryBounds& bounds) {
     // A recovery point at the base of a segment may be older than the roll, and then the indexes of

@@ -7,7 +7,8 @@
 //   such a hole, and a replica must not pass over it. The records behind it may also have been
 //   synced after the checkpoint was written.
 //
-// A batch whose leader epoch is damaged stays in the log wherever it lies, and is reported.
+// A batch whose leader epoch is damaged stays in the log wherever it lies, and is reported. Bytes that
+// cannot be read count as synced.
 #pragma once
 
 #include "broker/log/partition/folder.h"
@@ -24,6 +25,9 @@ struct RecoveryBounds {
     std::int64_t checked_from = 0;  // of batches that end below it only the headers are read
     std::int64_t synced_end = 0;    // no crash can have torn what lies below it
 };
+
+// Whether a gap between segments may be normal above the recovery point. A scan destroys the evidence.
+Result<bool> may_have_holes(LogParts& log, const FolderContent& content);
 
 SegmentSet::Iterator first_to_recover(LogParts& log, const RecoveryBounds& bounds);
 

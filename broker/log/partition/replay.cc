@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/epoch_check.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/segment/segment_walk.h"
@@ -76,9 +77,9 @@ Result<std::optional<TransactionMarker>> marker_of(BatchCursor& cursor, const Ba
 Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
                                              const std::string& directory, std::int64_t offset) {
     constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
-    const Bytes bytes = TRY(
-        files.read_file(runtime::join_path(directory, segment_file_name(offset, kSnapshotSuffix)),
-                        kSnapshotBytesMax));
+    const Bytes bytes = TRY(read_replaceable_file(
+        files, runtime::join_path(directory, segment_file_name(offset, kSnapshotSuffix)),
+        kSnapshotBytesMax));
     ProducerState decoded = TRY(decode_producer_snapshot(bytes));
     if (decoded.last_offset() >= offset) {
         return fail(Errc::malformed, "it knows of batches behind its own offset");

@@ -3,7 +3,7 @@
 //
 // 1. For a compacted log, a survey finds what would come back to life (repair_survey.h). Earlier
 //    segments that hold such records are rewritten without them, oldest first.
-// 2. The new segment and a copy of the old one are written and synced (segment_rewrite.h).
+// 2. The new segment is written and synced (segment_rewrite.h).
 // 3. What is derived from the batches is built again from the new segment on (state_rebuild.h).
 // 4. In one turn of the loop, the derived files and then the rename of the segment are queued.
 //

@@ -7,6 +7,7 @@
 
 #include "broker/log/files/file_writer.h"
 #include "broker/log/format/file_names.h"
+#include "broker/log/partition/lost_files.h"
 #include "broker/log/segment/survivors.h"
 #include "lib/base/log.h"
 
@@ -24,7 +25,6 @@ SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const 
                                const RepairEdits& edits, PeerBatches& peer,
                                std::uint64_t later_bytes)
     : x_files(log.context().files),
-      x_directory(log.directory()),
       x_index_interval_bytes(log.config().index_interval_bytes),
       x_log_queue(log.queue()),
       x_output_queue(
@@ -34,41 +34,27 @@ SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const 
       x_edits(edits),
       x_later_bytes(later_bytes),
       x_walk(source, rules, peer),
-      x_end_offset(source.facts.base_offset) {}
+      x_end_offset(source.facts.base_offset),
+      x_room(log.context().writer.space()) {}
 
 Result<bool> SegmentRewrite::advance() {
-    if (x_stage == Stage::keep_old) {
-        return keep_piece();
-    }
     const Status status = x_stage == Stage::prepare ? prepare() : write_piece();
     TRY(x_output_queue->drain());
     TRY(Status(status));
-    return false;
+    return x_stage == Stage::complete;
 }
 
 Status SegmentRewrite::prepare() {
     // Earlier work may still have to rename files of the same names. Its renames must be durable,
     // because a start discards a .swap file that lies beside a .cleaned one.
     TRY(x_log_queue->drain());
-    TRY(x_files.sync_directory(x_directory));
-    const std::string kept_path = runtime::join_path(x_directory, kUnfinishedCopyFile);
-    TRY(ignore_missing(x_files.remove(kept_path)));
+    TRY(x_log_queue->in_folder(
+        [&](const std::string& folder) { return x_files.sync_directory(folder); }));
     const Status exists = x_source.file->check_exists();
-    TRY(ignore_missing(exists));
-    const std::uint64_t size = x_source.facts.size;
-    const std::uint64_t for_appends = size / 4;
-    const std::uint64_t needed = (exists ? 2 * size : size) + for_appends + x_later_bytes;
-    if (const std::uint64_t free = TRY(x_files.free_bytes(x_directory)); free < needed) {
-        return fail(Errc::disk_full,
-                    fmt::format("the new segment and the copies of the old ones need {} bytes, and "
-                                "{} are free",
-                                needed, free));
-    }
+    x_has_old_file = exists || exists.error().code != Errc::not_found;
+    TRY(x_room.ask(x_source.facts.size + x_later_bytes));
     x_output = TRY(Segment::create(*x_output_queue, x_source.facts.base_offset,
                                    x_source.facts.modified_millis, std::string(kCleanedSuffix)));
-    if (exists) {
-        x_kept = TRY(x_files.open(kept_path, runtime::OpenMode::truncate));
-    }
     x_stage = Stage::write;
     return {};
 }
@@ -81,7 +67,7 @@ Status SegmentRewrite::write_piece() {
             for (const auto& file : x_output->files_to_sync(true)) {
                 TRY(file->sync_data());
             }
-            x_stage = Stage::keep_old;
+            x_stage = Stage::complete;
             return {};
         }
         if (step.is_taken) {
@@ -115,29 +101,12 @@ Status SegmentRewrite::write(const BatchHeader& header, BytesView bytes) {
     if (x_output->size() + bytes.size() > std::numeric_limits<std::int32_t>::max()) {
         return fail(Errc::too_large, "the new segment would be larger than 2 GiB");
     }
+    TRY(x_room.spend(bytes.size()));
     const BatchPieces pieces{header, bytes, {}};
     TRY(x_output->append(std::span(&pieces, 1), x_index_interval_bytes,
                          x_source.facts.modified_millis));
     x_end_offset = header.next_offset();
     return sync_when_due(*x_output->log_file(), bytes.size());
-}
-
-Result<bool> SegmentRewrite::keep_piece() {
-    if (!x_kept) {
-        return true;
-    }
-    Bytes piece(std::min<std::uint64_t>(kRewritePieceBytes, x_source.facts.size - x_kept_bytes));
-    piece.resize(TRY(x_source.file->read_at(x_kept_bytes, piece)));
-    if (piece.empty()) {
-        TRY(x_kept->sync_data());
-        x_kept.reset();
-        x_has_copy = true;
-        return true;
-    }
-    TRY(x_kept->write_at(x_kept_bytes, piece));
-    x_kept_bytes += piece.size();
-    TRY(sync_when_due(*x_kept, piece.size()));
-    return false;
 }
 
 Status SegmentRewrite::sync_when_due(runtime::File& file, std::uint64_t bytes) {
@@ -152,32 +121,34 @@ Status SegmentRewrite::sync_when_due(runtime::File& file, std::uint64_t bytes) {
 void SegmentRewrite::discard() {
     if (x_output) {
         (void)x_output->remove_files();
-        (void)x_files.remove(runtime::join_path(x_directory, kUnfinishedCopyFile));
     }
 }
 
 // The old offset and time indexes go first, so that no crash leaves them beside the new file. A
-// start builds missing ones.
+// start builds missing ones. The new file is durable as .swap before the old one loses its name.
 Status SegmentRewrite::install(LogParts& log) {
     const std::int64_t base_offset = x_source.facts.base_offset;
     SegmentFiles files = x_output->sealed_files();
     files.modified_millis = x_source.facts.modified_millis;
     x_output.reset();
-    if (x_has_copy) {
-        const std::string name = replaced_file_name(base_offset, log.loop().wall_now().millis);
-        TRY(log.queue()->rename(std::string(kUnfinishedCopyFile), name));
-        log_warning("log",
-                    "{} is the segment as it was before the repair; remove it if it is not needed",
-                    log.path_of(name));
-    }
     TRY(log.queue()->remove(segment_file_name(base_offset, kOffsetIndexSuffix)));
     TRY(log.queue()->remove(segment_file_name(base_offset, kTimeIndexSuffix)));
     TRY(log.queue()->sync_folder());
     const auto segment =
         Segment::adopt(*log.queue(), base_offset, files, std::string(kCleanedSuffix));
+    TRY(segment->change_suffix(std::string(kSwapSuffix)));
     segment->txn_index() = log.segments().at(base_offset).txn_index();
     log.segments().replace(segment);
+    TRY(log.queue()->sync_folder());
+    const std::string name = replaced_file_name(base_offset, log.now_millis());
+    TRY(x_source.file->rename(name));
+    if (x_has_old_file) {
+        log_warning("log",
+                    "{} is the segment as it was before the repair; remove it if it is not needed",
+                    log.path_of(name));
+    }
     TRY(segment->change_suffix(""));
+    TRY(save_segment_list(log));
     return log.queue()->sync_folder();
 }
 

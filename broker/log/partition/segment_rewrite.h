@@ -1,10 +1,11 @@
-// Writes the new version of one segment for a repair, as .cleaned files, and a copy of the old
-// file, which is kept. All but install runs on a disk lane, a piece at a time.
+// Writes the new version of one segment for a repair, as .cleaned files. The old file is kept
+// under another name. All but install runs on a disk lane, a piece at a time.
 #pragma once
 
 #include <memory>
 #include <string>
 
+#include "broker/log/files/space_ledger.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/segment/repair_survey.h"
 
@@ -34,17 +35,15 @@ class SegmentRewrite {
     Status install(LogParts& log);
 
  private:
-    enum class Stage { prepare, write, keep_old };
+    enum class Stage { prepare, write, complete };
 
     Status prepare();
     Status write_piece();
     Status write_edited(const WholeBatch& batch);
     Status write(const BatchHeader& header, BytesView bytes);
-    Result<bool> keep_piece();
     Status sync_when_due(runtime::File& file, std::uint64_t bytes);
 
     runtime::FileSystem& x_files;
-    const std::string x_directory;
     const std::int32_t x_index_interval_bytes;
     const std::shared_ptr<FileQueue> x_log_queue;
     const std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
@@ -57,9 +56,8 @@ class SegmentRewrite {
     TakenBatches x_taken;
     std::int64_t x_end_offset;
     std::shared_ptr<Segment> x_output;
-    std::unique_ptr<runtime::File> x_kept;  // while the old file, unless it is missing, is copied
-    bool x_has_copy = false;
-    std::uint64_t x_kept_bytes = 0;
+    SpaceClaim x_room;
+    bool x_has_old_file = false;
     std::uint64_t x_unsynced_bytes = 0;
 };
 

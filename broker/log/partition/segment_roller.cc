@@ -6,6 +6,7 @@
 
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/lost_files.h"
 
 namespace millrace::broker::log {
 
@@ -17,6 +18,9 @@ bool SegmentRoller::is_due(const Appended& batches) const {
     }
     if (active.size() == 0) {
         return false;
+    }
+    if (active.log_file()->harm() != LogFile::Harm::none) {  // a write beside a bad block may fail
+        return true;
     }
     const LogConfig& config = x_log.config();
     const auto index_bytes = static_cast<std::size_t>(config.segment_index_bytes);
@@ -78,7 +82,7 @@ Status SegmentRoller::roll_to(std::int64_t base_offset) {
     x_log.segments().roll(std::move(segment));
     x_jitter_seed = x_log.loop().random().next();
     x_log.durability().sync_soon();
-    return {};
+    return save_segment_list(x_log);
 }
 
 Status SegmentRoller::roll() {

@@ -126,19 +126,11 @@ Status StateRebuild::replay_piece() {
         });
     }
     for (const std::uint64_t end = x_position + kReplayPieceBytes; x_position < end;) {
-        const auto header = x_walk->next();
-        if (!header && header.error().code == Errc::not_found) {
-            (void)segment.note_damage({0, *x_at, "the file is missing"});
-            x_producers.note_unread(*x_at);
-            return end_segment();
-        }
+        const auto header = TRY(x_walk->next());
         if (!header) {
-            return fail(header.error());
-        }
-        if (!*header) {
             return end_segment();
         }
-        TRY(replay(**header));
+        TRY(replay(*header));
         x_position = x_walk->cursor().position();
     }
     return {};
@@ -199,7 +191,8 @@ Status StateRebuild::end_segment() {
         if (x_is_tainted && stored && !x_is_last) {
             found = merge_aborts(*stored, found);
         }
-        if (found == stored && next != x_segments.end()) {
+        const auto harm = x_segments.at(*x_at)->txn_index().file()->harm();
+        if (found == stored && next != x_segments.end() && harm == LogFile::Harm::none) {
             x_aborted.erase(*x_at);
         }
     }

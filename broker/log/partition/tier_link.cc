@@ -2,6 +2,7 @@
 
 #include "broker/log/files/file_queue.h"
 #include "broker/log/files/log_file.h"
+#include "broker/log/format/careful_read.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
@@ -9,7 +10,7 @@ namespace millrace::broker::log {
 Result<TierMark> TierLink::load_mark() {
     constexpr std::uint64_t kMarkBytesMax = 4096;
     const std::string path = x_home.path_of(kTierMarkFile);
-    const auto bytes = x_home.context().files.read_file(path, kMarkBytesMax);
+    const auto bytes = read_replaceable_file(x_home.context().files, path, kMarkBytesMax);
     if (!bytes && bytes.error().code != Errc::too_large) {
         return fail(bytes.error());
     }

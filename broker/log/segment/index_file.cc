@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/log/format/careful_read.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -63,9 +64,9 @@ Result<Bytes> IndexFile::entries(std::size_t first, std::size_t end) const {
     Bytes bytes((stored_end - first) * x_entry_bytes);
     if (!bytes.empty()) {
         const auto read = x_file->read_at(first * x_entry_bytes, bytes);
-        if (!read && read.error().code == Errc::not_found) {
+        if (!read && is_damage(read.error())) {
             x_is_damaged = true;
-            return fail(Errc::malformed, fmt::format("{} is missing", path()));
+            return fail(Errc::malformed, fmt::format("{} is missing or unreadable", path()));
         }
         if (TRY(read) != bytes.size()) {
             x_is_damaged = true;

@@ -37,15 +37,6 @@ struct Stop {
     std::int64_t offset = 0;
 };
 
-// The file of a segment is opened on demand, so it may have been removed since the start.
-Status check_file_exists(Segment& segment) {
-    const auto file = segment.file();
-    if (!file && file.error().code == Errc::not_found) {
-        return fail(segment.note_damage({0, segment.base_offset(), "the file is missing"}));
-    }
-    return file ? Status() : fail(file.error());
-}
-
 // Consumers pass over missing offsets without a message, so the broker reports those that compaction
 // does not explain. A read thread has only the wall clock of its view.
 void report_gap(const LogView& view, std::int64_t offset, std::int64_t next_segment) {
@@ -63,7 +54,7 @@ void report_gap(const LogView& view, std::int64_t offset, std::int64_t next_segm
 Result<std::optional<Start>> find_start(LogView& view, std::int64_t offset) {
     for (auto at = view.segments().floor(offset); at != view.segments().end(); ++at) {
         Segment& segment = *at->second;
-        TRY(check_file_exists(segment));
+        TRY(segment.check_file());
         const auto known = view.segments().positions().find(at->first, offset);
         if (known && *known < segment.size()) {
             return Start{at, *known, offset};
@@ -212,7 +203,7 @@ Result<std::optional<TimestampAndOffset>> find_record(Segment& segment, BatchCur
 Result<std::optional<TimestampAndOffset>> find_in_segment(LogView& view, SegmentSet::Iterator at,
                                                           std::int64_t timestamp) {
     Segment& segment = *at->second;
-    TRY(check_file_exists(segment));
+    TRY(segment.check_file());
     std::uint64_t start = TRY(segment.position_before_timestamp(timestamp));
     if (view.segments().start_offset() >
         at->first) {  // damage among deleted records is no obstacle

@@ -46,23 +46,9 @@ BatchCursor MergedWalk::cursor_at(std::uint64_t position, std::size_t window_byt
     return cursor;
 }
 
-Status MergedWalk::open() {
-    x_cursor = cursor_at(0, kMergeWindowBytes);
-    // The file of a new segment may exist only in the queue so far.
-    const Status exists =
-        x_source.file->written_bytes() > 0 ? x_source.file->check_exists() : Status{};
-    if (!exists) {
-        TRY(ignore_missing(exists));
-        x_first_fault = {0, x_next_offset, "the file is missing"};
-        x_take_until = x_source.end_offset;
-        x_is_own_over = true;
-    }
-    return {};
-}
-
 Result<MergedWalk::Step> MergedWalk::next() {
     if (!x_cursor) {
-        TRY(open());
+        x_cursor = cursor_at(0, kMergeWindowBytes);
     }
     Step step;
     while (!step.batch && x_next_offset < x_source.end_offset) {

@@ -55,7 +55,6 @@ class MergedWalk {
 
  private:
     BatchCursor cursor_at(std::uint64_t position, std::size_t window_bytes) const;
-    Status open();
     Result<std::optional<WholeBatch>> next_own();
     Result<std::string_view> find_doubt(const BatchHeader& header);
     Status skip_damage(const BatchFault& fault);

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "broker/log/files/no_wait.h"
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
@@ -73,13 +74,22 @@ std::shared_ptr<Segment> Segment::adopt(FileQueue& queue, std::int64_t base_offs
     return segment;
 }
 
-Result<std::shared_ptr<runtime::File>> Segment::file() const {
+Status Segment::check_file() {
     // A file that this process has created may exist only in the queue so far. A read that must not
     // wait may find its bytes in memory, and otherwise fails for a file that is not open.
-    if (!NoWaitScope::is_active() && (x_created_millis < 0 || x_log->written_bytes() > 0)) {
-        TRY(x_log->check_exists());
+    if (NoWaitScope::is_active() || (x_created_millis >= 0 && x_log->written_bytes() == 0)) {
+        return {};
     }
-    return x_log;
+    Status exists = x_log->check_exists();
+    if (exists || !is_damage(exists.error())) {
+        return exists;
+    }
+    if (x_size == 0) {  // no record is lost
+        return {};
+    }
+    const bool is_missing = exists.error().code == Errc::not_found;
+    return fail(note_damage(
+        {0, x_base_offset, is_missing ? std::string(kMissingFile) : exists.error().message, true}));
 }
 
 Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
@@ -104,7 +114,7 @@ Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_
 }
 
 Result<BatchCursor> Segment::cursor(std::uint64_t position, std::size_t window_bytes) {
-    BatchCursor walk(TRY(file()), position, x_size, window_bytes);
+    BatchCursor walk(x_log, position, x_size, window_bytes);
     walk.report_to([this](const BatchFault& fault) { return note_damage(fault); });
     return walk;
 }
@@ -118,8 +128,12 @@ Error Segment::note_damage(const BatchFault& fault) {
         x_damage->offset = std::max(fault.offset, x_base_offset);
         x_has_new_damage = x_is_view;
         if (!x_is_view) {
-            log_error("log", "{}; the records from offset {} on cannot be read there",
-                      error.message, x_damage->offset);
+            log_error(
+                "log",
+                "{}; the records from offset {} on cannot be read there. The broker repairs them from "
+                "another replica. If none has them, stop the broker and give them up with "
+                "'millrace recover --give-up' and the path of this file",
+                error.message, x_damage->offset);
         }
     }
     return error;

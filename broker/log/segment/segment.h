@@ -24,6 +24,7 @@ struct SegmentFiles {
     std::optional<std::uint64_t> offset_index_bytes;
     std::optional<std::uint64_t> time_index_bytes;
     std::optional<std::uint64_t> txn_index_bytes;
+    bool is_missing = false;  // the .log file, whose size and time are estimates then
 };
 
 // A batch and where it starts in its segment.
@@ -76,8 +77,8 @@ class Segment {
     const TxnIndex& txn_index() const { return x_txn_index; }
     std::string path(std::string_view suffix) const;
     const std::shared_ptr<LogFile>& log_file() const { return x_log; }
-    // The .log file, which is opened to see that it exists. Errors: not_found, io_error, busy.
-    Result<std::shared_ptr<runtime::File>> file() const;
+    // Opens the .log file to see that it exists. Errors: malformed (damage), io_error, busy.
+    Status check_file();
 
     // Batches in offset order. now_millis dates the file. The last three arguments are those of
     // LogFile::append. Errors: io_error, disk_full; the segment must not be used then.
@@ -113,6 +114,10 @@ class Segment {
     SharedChecks& checks() const { return *x_checks; }
     // The bytes at the start of the file that this process has not written.
     std::uint64_t found_bytes() const { return x_found.log_bytes; }
+    bool was_missing_at_start() const { return x_found.is_missing; }
+    // Whether it has left the list of segments, because it is about to be dropped.
+    bool is_unlisted() const { return x_is_unlisted; }
+    void unlist() { x_is_unlisted = true; }
 
     // The first batch whose last offset is at or above; nothing when the segment ends before.
     // Errors: malformed (damage lies on the way), io_error.
@@ -194,6 +199,7 @@ class Segment {
     bool x_indexes_ready = false;
     bool x_has_end_failed = false;
     bool x_synced = false;
+    bool x_is_unlisted = false;
     bool x_is_view = false;
     bool x_has_new_damage = false;     // a view has found it
     std::uint32_t x_index_builds = 0;  // how often the indexes were emptied

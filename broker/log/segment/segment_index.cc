@@ -34,6 +34,9 @@ Result<bool> fits_end(Segment& segment, const std::optional<OffsetPosition>& las
     constexpr std::size_t kWindowBytes = 8 << 10;
     BatchCursor walk = TRY(segment.cursor(last ? last->position : 0, kWindowBytes));
     auto header = TRY(walk.next_intact());
+    if (walk.fault() && walk.fault()->is_unreadable && (last || largest.timestamp >= 0)) {
+        return true;  // the indexes know more than a rebuild could find
+    }
     if (last && (!header || header->base_offset > last->offset)) {
         return false;
     }

@@ -62,6 +62,9 @@ class SegmentSet {
     // The segments have been truncated, or replaced by an empty one.
     void note_truncation(std::int64_t start_offset, std::int64_t end_offset);
 
+    // Whether a write of the list of segments is scheduled. Returns the previous value.
+    bool exchange_list_due(bool is_due) { return std::exchange(x_is_list_due, is_due); }
+
     // The output of a compaction whose .swap files exist, and which is no part of the log yet.
     // After a crash it would be.
     const std::shared_ptr<Segment>& offered() const { return x_offered; }
@@ -79,6 +82,7 @@ class SegmentSet {
     std::int64_t x_end = 0;
     std::optional<std::int64_t> x_cleaned_to;
     std::uint64_t x_generation = 0;
+    bool x_is_list_due = false;
     RecentPositions x_positions;
     std::shared_ptr<Segment> x_offered;
 };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/log/format/careful_read.h"
+
 namespace millrace::broker::log {
 
 namespace {
@@ -34,7 +36,11 @@ Result<std::optional<std::uint64_t>> find_intact_batch(const std::shared_ptr<run
     Bytes window;
     for (std::uint64_t start = from; start < limit; start += kSearchBytes) {
         window.resize(std::min<std::uint64_t>(kSearchBytes + kBatchHeaderBytes, limit - start));
-        window.resize(TRY(file->read_at(start, window)));
+        const auto count = file->read_at(start, window);
+        if (!count && count.error().code == Errc::not_found) {
+            break;
+        }
+        window.resize(count ? *count : TRY(read_past_damage(*file, start, window)));
         for (std::size_t at = 0; at < std::min(kSearchBytes, window.size()); ++at) {
             const BytesView rest = BytesView(window).subspan(at);
             const auto header = may_be_header(rest) ? parse_batch_header(rest) : std::nullopt;
@@ -72,10 +78,9 @@ Result<std::optional<BatchHeader>> SegmentWalk::next() {
         }
         const BatchFault fault = *x_cursor->fault();
         (void)x_segment.note_damage(fault);
-        const auto file = TRY(x_segment.file());
         const auto found =
-            TRY(find_intact_batch(file, fault.position + 1, x_segment.size(), fault.offset,
-                                  offset_limit_of(x_segment.base_offset())));
+            TRY(find_intact_batch(x_segment.log_file(), fault.position + 1, x_segment.size(),
+                                  fault.offset, offset_limit_of(x_segment.base_offset())));
         TRY(start_at(found.value_or(x_segment.size()), fault.offset));
         x_follows_damage = true;
         if (x_on_damage) {

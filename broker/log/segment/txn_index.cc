@@ -50,7 +50,11 @@ Result<std::vector<AbortedEntry>> TxnIndex::read(std::size_t position, std::size
         return entries;
     }
     Bytes bytes(std::min(count, x_count - position) * kEntryBytes);
-    bytes.resize(TRY(x_file->read_at(position * kEntryBytes, bytes)));
+    const auto size = x_file->read_at(position * kEntryBytes, bytes);
+    if (x_file->harm() == LogFile::Harm::missing) {  // a write may have filled it with zeros
+        return fail(Errc::malformed, fmt::format("{} was removed", path()));
+    }
+    bytes.resize(TRY(size));
     wire::Reader in(bytes);
     while (in.remaining() >= kEntryBytes) {
         const std::int16_t version = in.int16();

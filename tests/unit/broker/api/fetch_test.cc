@@ -289,12 +289,18 @@ TEST_CASE("a fetch in a session reads no idle partition, and is woken by each") 
     }
 }
 
-TEST_CASE("a disk that cannot be read takes its directory offline") {
+TEST_CASE("a segment that cannot be read is damage, and an offline log is a storage error") {
     World world;
     world.append(0, 10);
     world.append(0, 10);
     world.files.crash();  // open files fail from now on
     const auto version = GENERATE(as<std::int16_t>(), 2, 5, 6, 11);
+    const auto damaged = world.ask(World::request_for(1, 1), version);
+    REQUIRE(kafka::error_from_wire(damaged->topics.at(0).partitions.at(0).error_code) ==
+            kafka::ErrorCode::corrupt_message);
+    auto& log = world.replicas->find("t", 0)->log();
+    REQUIRE_FALSE(log.failed());
+    log.take_offline({Errc::io_error, "a write has failed"});
     for (int i = 0; i < 2; ++i) {
         const auto answer = world.ask(World::request_for(1, 1), version);
         REQUIRE(kafka::error_from_wire(answer->topics.at(0).partitions.at(0).error_code) ==

@@ -85,12 +85,11 @@ struct World {
     }
     // Loads what retention needs, and applies it.
     Result<bool> retain(PartitionLog& log) {
-        Result<MissingSegments> missing;
         if (!is_ready_for_retention(log.parts())) {
-            prepare_retention(log.parts(), [&](const auto& found) { missing = found; });
+            prepare_retention(log.parts(), [](const Status& loaded) { loaded.value(); });
             settle();
         }
-        return apply_retention(log.parts(), missing.value());
+        return apply_retention(log.parts());
     }
     // As a power failure: what is open is of no use any more.
     void crash() {

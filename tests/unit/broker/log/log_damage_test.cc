@@ -293,11 +293,13 @@ static Status check_after(Replica& replica, std::int64_t offset,
     return outcome.value();
 }
 
-TEST_CASE("A read error during the check takes the log offline", "[damage]") {
+TEST_CASE("A read error during the check is damage of that segment", "[damage]") {
     Replica replica;
     // Open files fail with io_error after the crash.
-    REQUIRE(check_after(replica, 0, [&] { replica.files.crash(); }).error().code == Errc::io_error);
-    REQUIRE(replica.log->failed());
+    REQUIRE(check_after(replica, 0, [&] { replica.files.crash(); }).error().code ==
+            Errc::malformed);
+    REQUIRE(replica.log->damage().size() == 1);
+    REQUIRE_FALSE(replica.log->failed());
 }
 
 TEST_CASE("A truncation during the check is not taken for damage", "[damage]") {

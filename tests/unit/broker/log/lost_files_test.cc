@@ -59,12 +59,13 @@ TEST_CASE("A log with gaps between its segments keeps all records when its check
     }
     disk.start();
     REQUIRE(disk.log().log_end_offset() == 35);
-    REQUIRE(read_all(disk, disk.log(), 10).size() == 15 * disk.batch_bytes);
+    REQUIRE(read_all(disk, disk.log(), 10).size() == 10 * disk.batch_bytes);
+    REQUIRE(read_all(disk, disk.log(), 30).size() == 5 * disk.batch_bytes);
     REQUIRE(disk.can_read(1));
     REQUIRE(disk.directory->space().stray_count == 0);
 }
 
-TEST_CASE("The checkpoint follows a roll, so that a segment removed after a crash is only a gap") {
+TEST_CASE("The checkpoint follows a roll, so that a segment removed after a crash is not the end") {
     Disk disk;
     disk.fill(35);
     disk.loop.advance(1ms);

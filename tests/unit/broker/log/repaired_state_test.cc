@@ -132,7 +132,11 @@ TEST_CASE("A repair deletes no values because the other replica has lost a segme
     pair.other.config.segment_bytes = 100;  // compaction then joins no segments
     pair.other.log->set_config(pair.other.config);
     pair.other.compact();
-    REQUIRE(pair.other.files.remove(kFolder + segment_file_name(2, kLogSuffix)));
+    // Without any evidence the other replica takes the loss for a gap, as Kafka does.
+    for (const std::string& path : pair.other.files_with(segment_file_name(2, "."))) {
+        REQUIRE(pair.other.files.remove(path));
+    }
+    REQUIRE(pair.other.files.remove(kFolder + "millrace-segments"));
     REQUIRE(pair.other.files.sync_directory("/logs/t-0"));
     pair.other.restart(true);
     pair.own.spoil({6});
@@ -161,7 +165,9 @@ TEST_CASE("A repair changes no segment unless there is room for the copies of al
     pair.other.compact();
     pair.own.spoil({damaged});
     pair.own.record_offsets();
-    pair.own.files.set_free_bytes(pair.own.log->size_bytes() / 2);
+    const auto& space = pair.own.writer->space();
+    space->measured({.usable_bytes = static_cast<std::int64_t>(pair.own.log->size_bytes() / 2),
+                     .charged = space->charged()});
 
     REQUIRE(pair.own.repair_one(pair.other).error().code == Errc::disk_full);
     REQUIRE(pair.own.files_with(".replaced-").empty());

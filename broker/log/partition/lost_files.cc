@@ -1,0 +1,176 @@
+#include "broker/log/partition/lost_files.h"
+
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/look_up.h"
+#include "broker/log/partition/recovery.h"
+#include "broker/log/partition/stray.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::log {
+
+namespace {
+
+constexpr std::size_t kSegmentsListedAtOnce = 64;
+constexpr Duration kListPausePerSegment = std::chrono::microseconds(50);
+
+SegmentList list_of(const LogParts& log) {
+    const SegmentSet& segments = log.segments();
+    SegmentList list{.cleaned_to = segments.cleaned_to().value_or(0),
+                     .is_tiered = log.tier().is_marked()};
+    for (const auto& [base_offset, segment] : segments) {
+        if (!segment->is_unlisted()) {
+            list.sizes.emplace_hint(list.sizes.end(), base_offset,
+                                    segment.get() == &segments.active() ? 0 : segment->size());
+        }
+    }
+    return list;
+}
+
+// A write in place needs no free block. If it fails, it is repeated on an empty file.
+Status write_list(LogParts& log, bool is_durable) {
+    const auto write = [folder = log.directory(), text = encode_segment_list(list_of(log)),
+                        is_durable](runtime::FileSystem& files) -> Status {
+        const auto file = TRY(
+            files.open(runtime::join_path(folder, kSegmentListFile), runtime::OpenMode::create));
+        Status written = file->write_at(0, as_bytes(text));
+        TRY(file->truncate(written ? text.size() : 0));
+        if (!written) {
+            written = file->write_at(0, as_bytes(text));
+        }
+        if (is_durable) {
+            TRY(file->sync_data());
+            TRY(files.sync_directory(folder));
+        }
+        return written;
+    };
+    return log.queue()->run([write](runtime::FileSystem& files) {
+        const Status written = write(files);  // a deletion must not wait for free space
+        return !written && written.error().code == Errc::disk_full ? Status{} : written;
+    });
+}
+
+Status remove_orphans(LogParts& log, const FolderContent& content) {
+    for (const auto& [base_offset, files] : content.orphans) {
+        if (content.segments.contains(base_offset)) {
+            continue;
+        }
+        const auto orphan = Segment::adopt(*log.queue(), base_offset, files);
+        if (files.offset_index_bytes) {
+            log_warning("log", "{} has no segment, and is removed",
+                        orphan->path(kOffsetIndexSuffix));
+        }
+        TRY(orphan->remove_files());
+        log.durability().note_unsynced({.directory = true});
+    }
+    return {};
+}
+
+// The repair of a segment also builds its transaction index again.
+Status note_lost_files(LogView& view) {
+    for (const auto& [base_offset, segment] : view.segments()) {
+        (void)segment->check_file();
+        if (segment->log_file()->harm() == LogFile::Harm::missing) {
+            (void)segment->note_damage({0, base_offset, std::string(kMissingFile)});
+        } else if (segment->txn_index().file()->harm() != LogFile::Harm::none) {
+            (void)segment->note_damage(
+                {segment->size(), base_offset, "its transaction index cannot be read"});
+        }
+    }
+    return {};
+}
+
+}  // namespace
+
+// A long list waits for the queue and for a pause that grows with its cost.
+Status save_segment_list(LogParts& log) {
+    const std::size_t count = log.segments().all().size();
+    if (count <= kSegmentsListedAtOnce || log.life().is_loading()) {
+        return write_list(log, false);
+    }
+    if (log.segments().exchange_list_due(true)) {
+        return {};
+    }
+    const auto save = log.while_alive([&log] {
+        log.segments().exchange_list_due(false);
+        if (log.life().is_working()) {
+            (void)write_list(log, false);
+        }
+    });
+    log.queue()->after(log.while_alive([&log, save, count](const Status&) {
+        log.loop().run_after(kListPausePerSegment * static_cast<std::int64_t>(count), save);
+    }));
+    return {};
+}
+
+Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last) {
+    bool has_changed = false;
+    for (; first != last; ++first) {
+        has_changed |= !first->second->is_unlisted();
+        first->second->unlist();
+    }
+    return has_changed ? write_list(log, true) : Status{};
+}
+
+Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hints,
+                                             FolderContent& content) {
+    const bool is_synced = hints.clean || hints.recovery_point == kUnknownRecoveryPoint ||
+                           content.segments.size() < 2 || TRY(may_have_holes(log, content));
+    SegmentCensus census =
+        TRY(take_census(log.context().files, log.directory(), content.entries,
+                        {.was_closed = hints.clean,
+                         .is_untouched = hints.is_untouched,
+                         .is_compacted = log.config().cleanup_compact || hints.cleaned_to,
+                         .log_start = hints.log_start_offset,
+                         .cleaned_to = hints.cleaned_to.value_or(0),
+                         .synced_end = is_synced ? kNoLimit : hints.recovery_point,
+                         .deleted = content.compacted}));
+    for (const auto& [base_offset, size] : census.missing) {
+        SegmentFiles& files = content.segments[base_offset] = content.orphans[base_offset];
+        files.is_missing = true;
+        files.log_bytes = std::max<std::uint64_t>(size, 1);  // an empty file would be intact
+        // Retention must not take the records for older than they can be.
+        const auto next = log.segments().all().upper_bound(base_offset)->second->copy_for_view();
+        files.modified_millis = std::max(next->modified_millis(), TRY(next->first_timestamp()));
+        log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
+        (void)log.segments().at(base_offset).check_file();
+    }
+    // After a clean shutdown the recovery point tells whether the log has become shorter.
+    const bool has_lost_tail =
+        census.missing_tail && !(hints.clean && hints.recovery_point != kUnknownRecoveryPoint);
+    if (has_lost_tail || (census.present.empty() && hints.must_have_segment)) {
+        log_warning("log", "{} lacks its newest segment, and is compared with its replicas",
+                    log.directory());
+        TRY(mark_suspect(log));
+    }
+    TRY(remove_orphans(log, content));
+    return census;
+}
+
+Status update_segment_list(LogParts& log, const SegmentCensus& census) {
+    const bool needs_list =
+        census.has_list_file || log.tier().is_marked() || log.segments().all().size() > 1;
+    return needs_list && census.list != list_of(log) ? save_segment_list(log) : Status{};
+}
+
+// A failure of the queued writes takes the log offline.
+void watch_for_lost_files(LogParts& log) {
+    log.queue()->set_on_harm(log.while_alive([&log] {
+        if (!log.life().is_working()) {
+            return;
+        }
+        (void)save_segment_list(log);
+        if (const auto& id = log.topic_id()) {
+            (void)log.queue()
+                ->adopt(std::string(kPartitionMetadataFile), 0)
+                ->replace(as_bytes(encode_partition_metadata(*id)));
+        }
+        if (const SegmentSet& segments = log.segments(); log.tier().is_marked()) {
+            (void)log.tier().write_mark({segments.start_offset(), segments.begin()->first});
+        }
+        log.durability().save_epochs();
+        look_up(log, {}, note_lost_files, [](const Status&) {});
+    }));
+}
+
+}  // namespace millrace::broker::log

@@ -1,0 +1,25 @@
+// Keeps the list of a log's segments, and turns files that are gone into damage.
+#pragma once
+
+#include "broker/log/format/missing_segments.h"
+#include "broker/log/partition/folder.h"
+
+namespace millrace::broker::log {
+
+// Both queue a write of the list, which never waits for room. The first one follows a change of
+// the segments, and does not sync. The second one precedes their removal, and does.
+Status save_segment_list(LogParts& log);
+Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last);
+
+// Adds a damaged segment to a loading log for each missing one, and removes the other indexes that
+// have no segment.
+Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hints,
+                                             FolderContent& content);
+// Saves the list of a log that has been loaded, if it is outdated.
+Status update_segment_list(LogParts& log, const SegmentCensus& census);
+
+// From now on a missing or unreadable file makes the log look for others, and write its small files
+// again.
+void watch_for_lost_files(LogParts& log);
+
+}  // namespace millrace::broker::log

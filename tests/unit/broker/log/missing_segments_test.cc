@@ -1,0 +1,292 @@
+// A missing or unreadable file is damage of its segment, and what a broker has deleted is none.
+#include "broker/log/directory/give_up.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/segment_list.h"
+#include "tests/unit/broker/log/restarted_directory.h"
+
+namespace missing_segments_test {
+
+using namespace millrace;
+using namespace millrace::broker::log;
+using namespace millrace::broker::log::testing;
+using namespace millrace::broker::log::testing::restarted;
+
+namespace {
+
+using Bases = std::vector<std::int64_t>;
+const std::string kList = kFolder + std::string(kSegmentListFile);
+
+// It has the segments 0, 10, 20 and 30.
+struct Replica : Disk {
+    Replica() {
+        fill(35);
+        loop.advance(1ms);
+        settle();
+    }
+    // A kill, after which all that was written is still there.
+    void end(bool is_clean) {
+        settle();
+        REQUIRE((!is_clean || directory->close()));
+        directory.reset();
+    }
+    void remove_segment(std::int64_t base_offset) {
+        for (const auto suffix :
+             {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix, kSnapshotSuffix}) {
+            (void)files.remove(file_of(base_offset, suffix));
+        }
+    }
+    Bases damaged() {
+        settle();
+        Bases bases;
+        std::ranges::transform(log().damage(), std::back_inserter(bases),
+                               &SegmentDamage::segment_base_offset);
+        return bases;
+    }
+    void repair_from(Replica& other) {
+        for (const std::int64_t base_offset : damaged()) {
+            sync();
+            log().repair(
+                {.segment_base_offset = base_offset,
+                 .fetch = [&](std::int64_t offset,
+                              const auto& then) { then(read_all(other, other.log(), offset)); },
+                 .then = [](const Status& repaired) { REQUIRE(repaired); }});
+            settle();
+        }
+        REQUIRE(damaged().empty());
+        REQUIRE(read_all(*this, log(), 0) == read_all(other, other.log(), 0));
+    }
+};
+
+}  // namespace
+
+TEST_CASE("A list of segments that is cut or altered anywhere is refused") {
+    const SegmentList list{7, {{0, 100}, {10, 0}}};
+    const std::string text = encode_segment_list(list);
+    REQUIRE(decode_segment_list(text).value() == list);
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        std::string altered = text;
+        altered[at] ^= 1;
+        REQUIRE_FALSE(decode_segment_list(altered));
+        REQUIRE_FALSE(decode_segment_list(text.substr(0, at)));
+    }
+}
+
+TEST_CASE("A long list of segments follows the rolls after a pause") {
+    Replica own;
+    own.fill(1000);
+    const auto listed = [&] {
+        return decode_segment_list(to_text(own.files.contents(kList))).value().sizes.size();
+    };
+    REQUIRE(listed() < 104);
+    own.loop.advance(10ms);
+    own.settle();
+    REQUIRE(listed() == 104);
+}
+
+TEST_CASE("Segments that were removed from a stopped log stay damaged until their repair") {
+    const Bases removed = GENERATE(Bases{0}, Bases{10}, Bases{0, 20}, Bases{0, 10, 20});
+    const std::string_view also = GENERATE("indexes", "list", "indexes and checkpoints");
+    const bool is_clean = GENERATE(false, true);
+    CAPTURE(removed, also, is_clean);
+    Replica own;
+    own.end(is_clean);
+    for (const std::int64_t base_offset : removed) {
+        REQUIRE(own.files.remove(file_of(base_offset)));
+        also == "list" ? (void)own.files.remove(kList) : own.remove_segment(base_offset);
+    }
+    if (also.ends_with("checkpoints")) {
+        own.remove("/logs", "checkpoint");
+    }
+    own.start();
+    REQUIRE(own.damaged() == removed);
+    own.stop(is_clean);
+    own.start();
+    REQUIRE(own.damaged() == removed);
+    REQUIRE(own.log().log_start_offset() == 0);
+    REQUIRE_FALSE(Reader(own.log()).read({removed.back() + 5, 35, 1, true}));
+    Replica other;
+    own.repair_from(other);
+}
+
+TEST_CASE("A log without its newest segment is suspect, also without checkpoints") {
+    Replica own;
+    own.end(GENERATE(false, true));
+    own.remove("/logs", "checkpoint");
+    GENERATE(false, true) ? own.remove_segment(30) : own.remove("/logs/t-0", "");
+    own.start();
+    REQUIRE(own.log().is_suspect());
+}
+
+TEST_CASE("The first leader epoch tells the retention of another broker from a loss") {
+    Replica own;
+    own.end(true);
+    if (GENERATE(false, true)) {
+        REQUIRE(own.files.remove(kList));
+    }
+    own.remove_segment(0);
+    own.files.put(kFolder + "leader-epoch-checkpoint", as_bytes("0\n4\n1 10\n2 14\n3 21\n4 28\n"));
+    const bool has_loss = GENERATE(false, true);
+    if (has_loss) {
+        own.remove_segment(10);
+    }
+    own.start();
+    REQUIRE(own.log().log_start_offset() == 10);
+    REQUIRE(own.damaged() == (has_loss ? Bases{10} : Bases{}));
+}
+
+TEST_CASE("The segments that Kafka's own tiering has dropped are no damage") {
+    Replica own;
+    own.end(true);
+    REQUIRE(own.files.remove(kList));
+    own.remove_segment(0);
+    own.files.put("/logs/log-start-offset-checkpoint", as_bytes("0\n1\nt 0 0\n"));
+    own.start();
+    REQUIRE(own.damaged().empty());
+}
+
+TEST_CASE("A tiered log that has lost its mark keeps its start") {
+    Replica own;
+    REQUIRE(own.log().parts().tier().write_mark({0, 20}));
+    REQUIRE(drop_segments_below(own.log().parts(), 20));
+    own.end(GENERATE(false, true));
+    own.remove("/logs/t-0", kTierMarkFile);
+    own.start();
+    REQUIRE(own.log().log_start_offset() == 0);
+    REQUIRE(own.damaged().empty());
+}
+
+TEST_CASE("The compaction of another broker is no damage, and a later loss is") {
+    Replica own;
+    own.end(true);
+    own.remove_segment(10);
+    if (GENERATE(false, true)) {
+        own.files.put("/logs/cleaner-offset-checkpoint", as_bytes("0\n1\nt 0 30\n"));
+    } else {
+        own.change(file_of(0), [&](Bytes& bytes) { bytes.resize(own.batch_bytes); });
+    }
+    own.start();
+    REQUIRE(own.damaged().empty());
+    own.end(true);
+    own.remove_segment(20);
+    own.start();
+    REQUIRE(own.damaged() == Bases{20});
+}
+
+TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
+    const bool truncates = GENERATE(false, true);
+    const bool loses_power = GENERATE(false, true);
+    for (int steps = 0, left = -1; left < 0; ++steps) {
+        CAPTURE(truncates, loses_power, steps);
+        Replica own;
+        left = steps;
+        own.files.set_fault([&](std::string_view, const std::string&) {
+            return --left < 0 ? std::optional(Error{Errc::io_error, "killed"}) : std::nullopt;
+        });
+        truncates ? (void)own.truncate(own.log(), 5) : (void)own.retain(own.log());
+        loses_power ? own.stop(false) : own.end(false);
+        own.files.set_fault(nullptr);
+        own.start();
+        REQUIRE(own.damaged().empty());
+    }
+}
+
+TEST_CASE("A log whose files are removed while it is open takes appends, and is repaired") {
+    Replica own;
+    const bool is_whole = GENERATE(false, true);
+    REQUIRE((is_whole ? own.files.remove_tree("/logs/t-0") : own.files.remove(file_of(30))));
+    own.log().parts().context().writer.open_files()->close_idle();
+    own.fill(1);
+    own.fill(1);
+    REQUIRE(own.directory->online());
+    REQUIRE(own.damaged() == (is_whole ? Bases{0, 10, 20, 30} : Bases{30}));
+    Replica other;
+    other.fill(2);
+    own.repair_from(other);
+}
+
+TEST_CASE("A log directory that has vanished goes offline") {
+    Replica own;
+    own.log().parts().context().writer.open_files()->close_all();
+    REQUIRE(own.files.remove_tree("/logs"));
+    own.fill(1);
+    REQUIRE_FALSE(own.directory->online());
+}
+
+TEST_CASE("An unreadable segment is repaired, and keeps its file under another name") {
+    Replica own;
+    const Bytes old = own.files.contents(file_of(10));
+    own.files.make_unreadable(file_of(10), 300);
+    own.end(GENERATE(false, true));
+    own.files.put("/logs/recovery-point-offset-checkpoint", as_bytes("0\n1\nt 0 5\n"));
+    own.start();
+    REQUIRE_FALSE(Reader(own.log()).read_verified({13, 35, 1000, true}));
+    REQUIRE(own.damaged() == Bases{10});
+    Replica other;
+    own.repair_from(other);
+    REQUIRE(own.files.contents(kFolder + replaced_file_name(10, own.loop.wall_now().millis)) ==
+            old);
+}
+
+TEST_CASE("An unreadable end is not taken for a torn write") {
+    Replica own;
+    own.end(false);
+    own.files.put("/logs/recovery-point-offset-checkpoint", as_bytes("0\n1\nt 0 30\n"));
+    own.files.make_unreadable(file_of(30), 4 * own.batch_bytes);
+    own.start();
+    REQUIRE(own.log().is_suspect());
+    REQUIRE(own.stray_bytes() == 5 * own.batch_bytes);
+}
+
+TEST_CASE("Unreadable small files cost no record") {
+    Replica own;
+    own.end(GENERATE(false, true));
+    for (const auto entries = own.files.list("/logs/t-0").value(); const auto& entry : entries) {
+        if (entry.name.ends_with(kSnapshotSuffix) || !parse_segment_file_name(entry.name)) {
+            own.files.make_unreadable(kFolder + entry.name, 0);
+        }
+    }
+    own.files.make_unreadable(file_of(0, kOffsetIndexSuffix), 0);
+    own.files.make_unreadable("/logs/recovery-point-offset-checkpoint", 0);
+    own.start();
+    REQUIRE(read_all(own, own.log(), 0).size() == 35 * own.batch_bytes);
+}
+
+TEST_CASE("Only many unreadable segments take a directory offline") {
+    Replica own;
+    own.fill(10 * LogFile::kUnreadableSegmentsMax);
+    for (std::int64_t i = 0; i <= LogFile::kUnreadableSegmentsMax; ++i) {
+        REQUIRE(own.directory->online());
+        own.files.make_unreadable(file_of(10 * i), 0);
+        REQUIRE_FALSE(Reader(own.log()).read_verified({10 * i, kNoLimit, 1, true}));
+        own.settle();
+    }
+    REQUIRE_FALSE(own.directory->online());
+}
+
+TEST_CASE("Records that are given up leave the bounds of the log and all other records") {
+    const std::int64_t base = GENERATE(0, 10, 30);
+    const bool is_missing = GENERATE(false, true);
+    CAPTURE(base, is_missing);
+    Replica own;
+    own.end(true);
+    GiveUpOrder order{"/logs", "t-0", base};
+    REQUIRE_FALSE(give_up_records(own.files, order).value().was_damaged);
+    REQUIRE(give_up_records(own.files, {"/logs", "t-0", base + 1}).error().code == Errc::not_found);
+    is_missing ? own.remove_segment(base) : own.zero_batch(base + 2);
+    const auto lost = is_missing ? std::pair(base, std::min<std::int64_t>(base + 9, 34))
+                                 : std::pair(base + 2, base + 2);
+    for (const bool is_dry_run : {true, false}) {
+        order.is_dry_run = is_dry_run;
+        REQUIRE(give_up_records(own.files, order).value().ranges == std::vector{lost});
+    }
+    own.start();
+    REQUIRE(own.log().log_end_offset() == 35);
+    for (std::int64_t offset = 0; offset < 35; ++offset) {
+        const bool is_lost = offset >= lost.first && offset <= lost.second;
+        REQUIRE(Reader(own.log()).read_verified({offset, 35, 1, true}).value().size ==
+                (is_lost ? kBatchHeaderBytes : own.batch_bytes));
+    }
+    REQUIRE(own.damaged().empty());
+}
+
+}  // namespace missing_segments_test
