@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "lib/kafka/disk_reserve.h"
+#include "lib/kafka/log_dirs.h"
+
 namespace millrace::broker::backup {
 namespace {
 
@@ -16,6 +19,29 @@ Result<Bytes> body_in(Result<kafka::BackupWorkResponse> response) {
         return fail(Errc::conflict, response->error_message.value_or(std::string(name)));
     }
     return TRY(std::move(response)).body;
+}
+
+// The other brokers are taken to have the same setting for their reserve.
+Result<std::int64_t> room_in(Result<kafka::DescribeLogDirsResponse> response,
+                             std::int64_t setting) {
+    constexpr std::int64_t kBytesMax = std::int64_t{1} << 50;
+    std::optional<std::int64_t> room;
+    const auto described = TRY(std::move(response));
+    for (const auto& directory : described.results) {
+        if (directory.error_code != 0) {
+            continue;
+        }
+        if (directory.usable_bytes < 0) {
+            return fail(Errc::unsupported, "it does not tell its free space");
+        }
+        const std::int64_t reserve = setting >= 0
+                                         ? std::min(setting, kBytesMax)
+                                         : kafka::default_disk_reserve(directory.total_bytes);
+        room = room.value_or(0) +
+               std::clamp<std::int64_t>(directory.usable_bytes - kafka::disk_bulk_mark(reserve), 0,
+                                        kBytesMax);
+    }
+    return room ? Result<std::int64_t>(*room) : fail(Errc::not_found, "it names no log directory");
 }
 
 }  // namespace
@@ -79,6 +105,25 @@ Answer<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body
             send(std::move(request), done);
         });
         broker.loop().post(std::move(task));
+    });
+}
+
+Answer<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
+    return Answer<std::int64_t>([&](const auto& done) {
+        broker.loop().post(x_life.guard([this, broker_id, done] {
+            kafka::Client* client = x_copies.find(broker_id);
+            if (client == nullptr) {
+                done(fail(Errc::connection_lost, "it is not running"));
+                return;
+            }
+            kafka::DescribeLogDirsRequest request;
+            request.topics.emplace();
+            client->send<kafka::DescribeLogDirsRequest>(
+                std::move(request),
+                [done, setting = services.config.values().disk_reserve_bytes](auto response) {
+                    done(room_in(std::move(response), setting));
+                });
+        }));
     });
 }
 

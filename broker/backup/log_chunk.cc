@@ -111,7 +111,11 @@ Result<Chunk> read_on_thread(log::LogView& view, const ChunkRequest& request) {
     std::int64_t next = request.offset;
     for (std::byte* at = buffer.data(); const log::ReadResult& range : ranges) {
         const std::span bytes(std::exchange(at, at + range.size), range.size);
-        if (TRY(range.file->read_at(range.position, bytes)) != range.size) {
+        const auto count = range.file->read_at(range.position, bytes);
+        if (!count) {
+            TRY(verify_range(view, range));  // notes the damage for the repair
+        }
+        if (TRY(count) != range.size) {
             return fail(Errc::conflict, "the log was cut while it was read");
         }
         if (!walk_batches(view, bytes, next, chunk)) {

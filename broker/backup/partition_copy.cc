@@ -148,6 +148,12 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         replica::Partition& partition = *CO_TRY(co_await wait_until_open());
         const auto segment_bytes = static_cast<std::size_t>(partition.log().config().segment_bytes);
         const auto [size, end] = first_append(left, std::min(kAppendBytesUsual, segment_bytes));
+        if (const Status room = partition.log().gate().space()->check(log::SpaceUse::bulk, size);
+            !room) {
+            x_problem = room.error().message;
+            CO_TRY(co_await x_context.after(kCopyRetry));
+            continue;
+        }
         CO_TRY(status_of(partition.append_copied(left.first(size), batches)));
         if (partition.log().log_end_offset() < end) {
             co_return fail(Errc::malformed,

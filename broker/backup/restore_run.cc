@@ -119,6 +119,10 @@ Job<> RestoreRun::check() {
     checks.set_adoption([this](const archive::Topic& topic) { return adopts(topic); });
     archive::Findings findings = CO_TRY(co_await checks.check(cut_of(x_order)));
     if (findings.count == 0) {
+        const std::string shortage = CO_TRY(co_await find_shortage());
+        if (!shortage.empty()) {
+            co_return co_await give_up(shortage);
+        }
         co_return co_await update([](auto& order) { order.state = restore_state::kCopying; });
     }
     const std::string advice = CO_TRY(co_await checks.advice());
@@ -127,6 +131,39 @@ Job<> RestoreRun::check() {
                                            cut_of(x_order).describe(),
                                            archive::counted(findings.count, "damaged object"),
                                            fmt::join(findings.faults, "; "), advice));
+}
+
+// Tiered topics and unknown disks count as fitting. The copies pause when room runs out.
+Job<std::string> RestoreRun::find_shortage() {
+    CO_TRY(co_await load());
+    TieredBytes tiered;
+    if (!x_order.adopts_tiered) {
+        tiered = CO_TRY(co_await place_all_tiered());
+    }
+    std::map<std::int32_t, std::uint64_t> needs;
+    auto source = x_topics.begin();
+    for (const controller::TopicPlan& plan : plans()) {
+        const auto& [id, topic] = *source++;
+        if (topic->name == kafka::kTransactionTopic || is_tiered_here(x_context.services, *topic)) {
+            continue;
+        }
+        for (const auto& [index, partition] : plan.record.partitions) {
+            const archive::Image& image = *topic->partitions.begin()[index];
+            for (const std::int32_t broker : partition.replicas) {
+                needs[broker] +=
+                    archive::piece_bytes(image, image.start_offset) + tiered[{id, index}];
+            }
+        }
+    }
+    for (const auto& [broker, bytes] : needs) {
+        const auto room = co_await x_context.room_of(broker);
+        if (room && std::cmp_greater(bytes, *room)) {
+            co_return fmt::format(
+                "the restore needs {} bytes of disk space on broker {}, which has room for {}, and nothing was changed; free some space or enlarge the volume",
+                bytes, broker, *room);
+        }
+    }
+    co_return std::string();
 }
 
 Job<> RestoreRun::load() {
@@ -267,13 +304,17 @@ Job<> RestoreRun::create_topic(const controller::TopicPlan& plan) {
         plan, has_config ? controller::ConfigNode::present : controller::ConfigNode::absent));
 }
 
-Job<> RestoreRun::create_topics() {
+std::vector<controller::TopicPlan> RestoreRun::plans() const {
     const auto& live = x_context.services.metadata.all_brokers();
     kafka::BrokerRacks brokers;
     for (const std::int32_t id : x_order.brokers) {
         brokers[id] = live.contains(id) ? live.at(id).rack.value_or("") : "";
     }
-    const auto plans = plan_topics(x_order, x_topics, brokers);
+    return plan_topics(x_order, x_topics, brokers);
+}
+
+Job<> RestoreRun::create_topics() {
+    const auto plans = this->plans();
     CO_TRY(co_await archive::in_parallel(plans.size(), kTopicsWrittenAtOnce,
                                          [&](std::size_t i) { return create_topic(plans[i]); }));
     co_return co_await update([](kafka::RestoreOrder& order) { order.has_topics = true; });

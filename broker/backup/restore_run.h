@@ -22,6 +22,9 @@ class RestoreRun {
     Job<> give_up(std::string why);
     bool adopts(const archive::Topic& topic) const;
     Job<> check();
+    // Returns why the restore does not fit on the brokers, or an empty text.
+    Job<std::string> find_shortage();
+    std::vector<controller::TopicPlan> plans() const;
     Job<> load();
     Job<> prepare_cluster();
     Job<> raise_numbers();

@@ -24,12 +24,9 @@ bool is_shortage(const Error& error) {
 }
 
 Status prepare_file(runtime::FileSystem& files, const std::string& directory,
-                    const FileHeader& header, std::uint64_t total_bytes) {
-    const std::uint64_t needed = header.file_bytes + total_bytes * kFreeFactor;
-    if (const std::uint64_t free = TRY(files.free_bytes(directory)); free < needed) {
-        return fail(Errc::disk_full,
-                    fmt::format("only {} bytes are free, and it needs {}", free, needed));
-    }
+                    const FileHeader& header, std::uint64_t total_bytes, const DiskRoom& room) {
+    TRY(room.check(header.file_bytes + total_bytes * kFreeFactor));
+    room.charge(header.file_bytes);
     return header.number == 0 ? prepare_journal(files, directory, header.journal_id) : Status{};
 }
 
@@ -94,9 +91,9 @@ void FileSet::fill() {
     const auto made = std::make_shared<std::shared_ptr<JournalFile>>();
     run(
         [&files = x_runtime.files, directory = x_directory, header = growth.header,
-         file = growth.file, is_first, end, total, made]() -> Status {
+         file = growth.file, room = x_room, is_first, end, total, made]() -> Status {
             if (is_first) {
-                TRY(prepare_file(files, directory, header, total));
+                TRY(prepare_file(files, directory, header, total, room));
             }
             TRY(file->fill(end));
             if (end == header.file_bytes) {

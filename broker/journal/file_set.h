@@ -17,6 +17,13 @@
 
 namespace millrace::broker::journal {
 
+// The owner of the directory's disk space; see log::SpaceLedger. Any thread may call these.
+struct DiskRoom {
+    std::function<Status(std::uint64_t bytes)> check = [](std::uint64_t) { return Status{}; };
+    std::function<void(std::uint64_t bytes)> charge = [](std::uint64_t) {};
+    std::function<bool()> note_stall = [] { return false; };
+};
+
 class FileSet {
  public:
     enum class Phase {
@@ -31,6 +38,7 @@ class FileSet {
     FileSet(runtime::Runtime& runtime, std::string directory, Space& space,
             std::function<void(const Status&)> on_change);
 
+    void set_room(DiskRoom room) { x_room = std::move(room); }
     Phase phase() const { return x_phase; }
     // Whether a file is being added, or the files are being removed.
     bool is_busy() const { return x_is_busy; }
@@ -47,6 +55,10 @@ class FileSet {
     // Blocks. Nothing is in flight.
     Status remove_now();
 
+    // Whether a frame whose write has failed so is to be written again.
+    bool waits_after(const Error& error) const {
+        return error.code == Errc::disk_full && x_room.note_stall();
+    }
     // Encodes and writes a frame. `owner` holds the entries and what they point into.
     void write(const Space::Placement& place, std::uint64_t bytes, std::span<const Entry> entries,
                std::shared_ptr<const void> owner,
@@ -74,6 +86,7 @@ class FileSet {
     runtime::Runtime& x_runtime;
     std::string x_directory;
     Space& x_space;
+    DiskRoom x_room;
     std::function<void(const Status&)> x_on_change;
     std::optional<runtime::ThreadGroup> x_threads;
     Phase x_phase = Phase::absent;

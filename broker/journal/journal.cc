@@ -8,6 +8,7 @@ namespace millrace::broker::journal {
 
 namespace {
 
+constexpr Duration kRoomPause = 50ms;
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
 // Eight busy logs count as many. The number falls with the bypass limit, so that small
@@ -220,8 +221,20 @@ void Journal::write_frame() {
     frame->bytes = round_up_to_blocks(frame->bytes);
     frame->place = x_space.place(frame->bytes, tail());
     frame->begun = x_loop.now();
-    x_files.write(frame->place, frame->bytes, frame->entries, frame,
-                  [this, frame](const Status& status) { frame_written(*frame, status); });
+    submit(frame);
+}
+
+// A file system that copies on write needs room even to overwrite. All bytes of the frame are then
+// written again, so nothing depends on the write that has failed.
+void Journal::submit(const std::shared_ptr<Frame>& frame) {
+    x_files.write(
+        frame->place, frame->bytes, frame->entries, frame, [this, frame](const Status& status) {
+            if (!status && x_files.waits_after(status.error())) {
+                x_loop.run_after(kRoomPause, x_life.guard([this, frame] { submit(frame); }));
+            } else {
+                frame_written(*frame, status);
+            }
+        });
 }
 
 // Forget entries come first: they void only what is in earlier frames.

@@ -57,6 +57,7 @@ class Journal {
     // is called once, when the disk has failed.
     Journal(runtime::Runtime& runtime, std::string directory, const Options& options,
             runtime::RecentLatency* write_times, std::function<void(const Error&)> on_failure);
+    void set_room(DiskRoom room) { x_files.set_room(std::move(room)); }
 
     // The log reports each append, and the begin and the end of each sync that covers all of it.
     void appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces);
@@ -105,6 +106,7 @@ class Journal {
     void tick();
     void advance();
     void write_frame();
+    void submit(const std::shared_ptr<Frame>& frame);
     void fill(Frame& frame);
     void frame_written(Frame& frame, const Status& status);
     void make_room();

@@ -84,7 +84,8 @@ Result<JournalFile> NewFile::finish() {
 
 Status JournalFile::write(std::uint64_t position, BytesView frame) {
     TRY(x_file->write_at(position, frame));
-    return x_is_direct ? Status{} : x_file->sync_data();
+    const Status synced = x_is_direct ? Status{} : x_file->sync_data();
+    return synced ? synced : fail(Errc::io_error, synced.error().message);
 }
 
 }  // namespace millrace::broker::journal

@@ -13,9 +13,6 @@ namespace {
 
 constexpr std::uint32_t kSavedReadBytes = 1 << 20;
 constexpr std::uint64_t kSavedFileBytes = 64 << 20;
-// A full disk would take the whole log directory offline.
-constexpr std::uint64_t kRoomPerSavedByte = 4;
-constexpr std::uint64_t kRoomPerTailByte = 2;
 constexpr Duration kRewindRetry = 1s;
 
 // A replica that has dropped such an offset cannot be cut there: it lacks the state of the producers.
@@ -33,7 +30,7 @@ bool may_be_uploaded(const log::PartitionLog& log, std::int64_t offset) {
 struct LogRewind::Piece {
     std::string directory;
     std::int64_t offset = 0;
-    std::uint64_t tail_bytes = 0;  // an estimate of this piece and all later ones
+    std::unique_ptr<log::SpaceClaim> room;
     // An error of the work itself would count as one of the log.
     Status written = {};
 
@@ -64,12 +61,7 @@ struct LogRewind::Piece {
 
     Status write(runtime::FileSystem& files, std::unique_ptr<runtime::File>& file,
                  std::uint64_t position, BytesView bytes) const {
-        const std::uint64_t free =
-            files.free_bytes(runtime::parent_of(directory)).value_or(UINT64_MAX);
-        if (free / kRoomPerSavedByte < position + bytes.size() ||
-            (position == 0 && free / kRoomPerTailByte < tail_bytes)) {
-            return fail(Errc::disk_full, "the disk has too little room; free some");
-        }
+        TRY(room->spend(bytes.size()));
         if (file == nullptr) {
             TRY(files.make_directories(directory));
             file = TRY(files.open(
@@ -148,8 +140,10 @@ void LogRewind::save_piece(log::PartitionLog& log) {
     const double share = static_cast<double>(log.log_end_offset() - x_saved_end) /
                          static_cast<double>(log.log_end_offset() - log.local_start_offset());
     const auto piece = std::make_shared<Piece>(
-        x_directory, x_saved_end,
-        static_cast<std::uint64_t>(share * static_cast<double>(log.size_bytes())));
+        x_directory, x_saved_end, std::make_unique<log::SpaceClaim>(log.gate().space()));
+    // The share is an estimate of this piece and all later ones.
+    piece->written =
+        piece->room->ask(static_cast<std::uint64_t>(share * static_cast<double>(log.size_bytes())));
     log.look_up(
         {.first_offset = x_saved_end, .last_offset = x_saved_end, .is_large = true},
         [piece](log::LogView& view) { return piece->copy(view); },

@@ -285,6 +285,17 @@ std::size_t MirrorPartition::take(const Answer& answer, const kafka::ReceivedRec
         rules.overdue_ms =
             x_progress.overdue_ms(log.config().delete_retention_ms, moment_of(x_loop));
     }
+    if (const std::size_t bytes = answer.records.bytes.size(); bytes > 0) {
+        if (const Status room = log.gate().space()->check(log::SpaceUse::bulk, bytes); !room) {
+            // The source's retention may be what makes room here.
+            if (x_copy.is_verified(own_log(log))) {
+                x_source_start = answer.log_start_offset;
+                follow_log_start(partition);
+            }
+            failed(room.error().message);
+            return 0;
+        }
+    }
     const Copy::Step step = x_copy.answered(
         {.diverging = {answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset},
          .high_watermark = answer.high_watermark,

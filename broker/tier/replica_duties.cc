@@ -11,6 +11,7 @@ namespace millrace::broker::tier {
 namespace {
 
 constexpr std::size_t kBlocksDownloadedAhead = 12;
+constexpr Duration kReliefInterval = 2s;
 
 std::unexpected<Error> no_head() {
     return fail(Errc::conflict, "the partition has no manifest yet");
@@ -26,7 +27,10 @@ void ReplicaDuties::want_start(std::int64_t leader_start, std::int64_t leader_lo
 }
 
 bool ReplicaDuties::is_urgent(const log::PartitionLog& log) const {
-    return x_wanted_start ||
+    const bool can_make_room =
+        log.config().is_tiered() && x_catalog.context().now() >= x_next_relief &&
+        log.gate().space()->level() != log::SpaceLevel::ample && log::has_local_excess(log);
+    return x_wanted_start || can_make_room ||
            (!log.config().is_tiered() && (!x_has_left || log::is_marked_as_tiered(log)));
 }
 
@@ -41,6 +45,8 @@ Job<> ReplicaDuties::pass() {
         co_return co_await leave_bucket();
     }
     x_has_left = false;
+    x_room.reset();
+    x_next_relief = x_catalog.context().now() + kReliefInterval;
     co_return co_await apply_local_retention();
 }
 
@@ -113,6 +119,7 @@ Job<> ReplicaDuties::leave_bucket() {
     if (log->has_remote_part() && !deletes) {
         co_return with_context("cannot bring the records back", co_await bring_back_segment());
     }
+    x_room.reset();
     if (log->has_remote_part() && !log->config().is_retention_held) {
         log_info("tier", "{}: the records below offset {} are deleted with the remote part",
                  log->partition().to_string(), log->local_start_offset());
@@ -159,6 +166,7 @@ Job<> ReplicaDuties::download(std::shared_ptr<log::ReturnedSegment> into,
         }
         const SharedBytes bytes = CO_TRY(co_await cache.block(place, blocks.front()));
         cache.release(segment.stamp, blocks.front());
+        CO_TRY(x_room->spend(bytes.size()));
         CO_TRY(co_await on_lane(lane, [into, bytes] { return into->append(bytes.view()); }));
     }
     co_return co_await on_lane(lane, [into, index] { return into->finish(index->aborted); });
@@ -196,7 +204,8 @@ Job<> ReplicaDuties::bring_back_segment() {
     const std::uint64_t on_disk = log.size_bytes() - log::tail_from(log, lineage.end()).bytes;
     const std::uint64_t needed =
         std::max(lineage.bytes() - std::min(lineage.bytes(), on_disk), segment.bytes);
-    const auto returned = std::make_shared<log::ReturnedSegment>(log, segment.base_offset, needed);
+    CO_TRY(x_room.emplace(log.gate().space()).ask(needed));
+    const auto returned = std::make_shared<log::ReturnedSegment>(log, segment.base_offset);
     Status result = co_await download(returned, segment, lane->second);
     if (result) {
         const auto now = x_catalog.log();

@@ -40,6 +40,8 @@ class ReplicaDuties {
 
     Catalog& x_catalog;
     std::optional<WantedStart> x_wanted_start;
+    std::optional<log::SpaceClaim> x_room;  // for all records that have yet to come back
+    Instant x_next_relief{};                // of a disk that is short of room
     Instant x_next_roll{};           // old timestamps would otherwise close a segment in every pass
     bool x_has_read_bucket = false;  // so this broker's store is the one that the head means
     bool x_has_left = false;         // the head has been told so, or there is none

@@ -34,6 +34,13 @@ struct Cleaner::State {
         std::optional<kafka::Uuid> topic_id;
         std::optional<Instant> until;  // none: the next start
         bool waits_for_repair = false;
+        SpaceFigures space;
+
+        bool may_fit_now() const {
+            const SpaceFigures& now = directory->space();
+            return now.level != space.level ||
+                   now.usable_bytes > space.usable_bytes.value_or(0) + space.reserve_bytes / 2;
+        }
     };
 
     State(runtime::Runtime& on, std::vector<LogDirectory*> all)
@@ -110,7 +117,8 @@ void Cleaner::State::forget_failures() {
                    log->topic_id() == failure.topic_id &&
                    (!failure.waits_for_repair || !log->damage().empty());
         });
-        return !is_there || (failure.until && *failure.until <= runtime.loop.now());
+        return !is_there ||
+               (failure.until && (*failure.until <= runtime.loop.now() || failure.may_fit_now()));
     });
 }
 
@@ -247,10 +255,11 @@ void Cleaner::State::ended(const Candidate& done, runtime::DiskLane lane,
     const bool is_damaged = !is_full && !log->damage().empty();
     failed[done.partition] = {
         done.directory, log->topic_id(),
-        is_full ? std::optional(runtime.loop.now() + kFullDiskPause) : std::nullopt, is_damaged};
+        is_full ? std::optional(runtime.loop.now() + kFullDiskPause) : std::nullopt, is_damaged,
+        done.directory->space()};
     const char* until = is_damaged ? "until it is repaired" : "until the next start";
     log_warning("cleaner", "{} is not compacted {}: {}", done.partition.to_string(),
-                is_full ? "for ten minutes" : until, error.message);
+                is_full ? "until there is room" : until, error.message);
 }
 
 Cleaner::Cleaner(runtime::Runtime& runtime, std::vector<LogDirectory*> directories)

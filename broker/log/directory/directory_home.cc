@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "broker/log/format/checkpoints.h"
+#include "broker/log/partition/local_part.h"
+#include "broker/log/partition/log_parts.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
@@ -14,8 +16,12 @@ DirectoryHome::DirectoryHome(runtime::Runtime& runtime, LogDirectoryOptions opti
       x_options(std::move(options)),
       x_logs(std::move(logs)),
       x_threads(DiskThreads::make(runtime.disk)),
-      x_space(runtime, x_threads.reads, x_options.path),
-      x_checkpoints(runtime, runtime.disk.new_lane_in(x_threads.background), x_options.path,
+      x_space(runtime, x_threads.reads, x_options.path,
+              {.is_working = [this] { return is_working(); },
+               .unwritten_bytes = [this] { return x_writer->budget()->unwritten(); },
+               .unreplicated_bytes = [this] { return unreplicated_bytes(); },
+               .on_level = [this](SpaceLevel before) { follow_space(before); }}),
+      x_checkpoints(x_watched, runtime.disk.new_lane_in(x_threads.background), x_options.path,
                     {.logs = x_logs.all,
                      .is_working = [this] { return is_working(); },
                      .on_failure = [this](const Error& error) { go_offline(error); },
@@ -33,21 +39,72 @@ Status DirectoryHome::open() {
     if (auto* volumes = dynamic_cast<runtime::Volumes*>(&files)) {
         x_volume = TRY(volumes->open_volume(x_options.path));
     }
-    x_syncs = std::make_shared<SyncQueue>(loop, files, disk, x_volume, x_options.sync_times,
+    x_syncs = std::make_shared<SyncQueue>(loop, files, x_watch, x_volume, x_options.sync_times,
                                           x_threads.syncs);
     x_reads = std::make_shared<ReadQueue>(loop, disk, x_threads.reads);
-    x_writer = std::make_shared<FileWriter>(
-        loop, files, disk,
-        FileWriter::Options{x_threads, x_options.open_files_max, x_options.directories});
+    x_writer =
+        std::make_shared<FileWriter>(loop, files, x_watch,
+                                     FileWriter::Options{x_threads, x_options.open_files_max,
+                                                         x_options.directories, x_space.ledger()});
     x_remover = std::make_shared<Remover>(loop, files, disk, disk.new_lane_in(x_threads.background),
                                           *x_reads);
     if (x_options.journal.is_enabled && !x_options.acknowledges_unsynced) {
         x_options.journal.staged_bytes_max /= x_options.directories;
         x_journal =
-            std::make_shared<journal::Journal>(x_runtime, x_options.path, x_options.journal,
+            std::make_shared<journal::Journal>(x_watched, x_options.path, x_options.journal,
                                                x_options.sync_times, log_context().on_failure);
+        x_journal->set_room(
+            {.check = [ledger = x_space.ledger()](
+                          std::uint64_t bytes) { return SpaceClaim(ledger).ask(bytes); },
+             .charge = std::bind_front(&SpaceLedger::charge, x_space.ledger()),
+             .note_stall = std::bind_front(&SpaceLedger::note_stall, x_space.ledger())});
     }
+    x_space.set_reserve(x_options.reserve_bytes);
+    x_space.open(x_volume);
     return {};
+}
+
+std::uint64_t DirectoryHome::unreplicated_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const PartitionLog* log : x_logs.all()) {
+        if (log->durability().has_followers()) {
+            bytes += tail_from(*log, log->high_watermark()).bytes;
+        }
+    }
+    return bytes;
+}
+
+void DirectoryHome::follow_space(SpaceLevel before) {
+    const SpaceLevel level = x_space.figures().level;
+    x_remover->set_urgent(level != SpaceLevel::ample);
+    if (level > before) {
+        x_writer->wake_waiters();  // appends that wait behind stalled writes are refused instead
+        release_preallocation();
+    }
+}
+
+// XFS allocates up to a file's size again, and counts that as used for minutes. A truncation to the
+// present size gives it back.
+void DirectoryHome::release_preallocation() {
+    constexpr std::uint64_t kPreallocatedFrom = 256 << 10;
+    const std::int64_t since = std::exchange(x_released_millis, x_runtime.loop.wall_now().millis);
+    for (const PartitionLog* log : x_logs.all()) {
+        for (const auto& [base_offset, segment] : log->parts().segments()) {
+            if (segment->modified_millis() < since || segment->size() < kPreallocatedFrom ||
+                !segment->log_file()->opened()) {
+                continue;
+            }
+            FileQueue& queue = *log->parts().queue();
+            (void)queue.run([file = segment->log_file()](runtime::FileSystem&) {
+                const auto opened = file->opened();
+                if (const auto size = opened ? opened->size().value_or(0) : 0; size > 0) {
+                    (void)opened->truncate(size);
+                }
+                return Status{};
+            });
+            queue.after(while_alive([this](const Status&) { x_space.refresh([] {}); }));
+        }
+    }
 }
 
 std::string DirectoryHome::path_of(std::string_view name) const {
@@ -93,6 +150,7 @@ void DirectoryHome::go_offline(const Error& error) {
         return;
     }
     log_error("log", "log directory {} goes offline: {}", x_options.path, error.to_string());
+    x_space.ledger()->stop_waiting();
     for (PartitionLog* log : x_logs.all()) {
         log->take_offline(error);
     }
@@ -116,6 +174,7 @@ Status DirectoryHome::offline_on_error(Status status) {
 
 void DirectoryHome::close() {
     x_is_closed = true;
+    x_space.ledger()->stop_waiting();
     if (x_remover) {
         x_remover->stop();
     }
@@ -140,7 +199,8 @@ void DirectoryHome::every(std::int64_t delay_ms, std::int64_t interval_ms,
 }
 
 void DirectoryHome::remove_later(const std::string& path, std::int64_t delay_ms) {
-    later(std::chrono::milliseconds(delay_ms), [this, path] { x_remover->remove_tree(path); });
+    x_remover->after_delay(std::chrono::milliseconds(delay_ms),
+                           while_alive([this, path] { x_remover->remove_tree(path); }));
 }
 
 }  // namespace millrace::broker::log

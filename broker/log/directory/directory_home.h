@@ -10,6 +10,7 @@
 #include "broker/log/directory/checkpoint_writer.h"
 #include "broker/log/directory/directory_options.h"
 #include "broker/log/directory/directory_space.h"
+#include "broker/log/files/disk_watch.h"
 #include "broker/log/files/file_writer.h"
 #include "broker/log/files/read_queue.h"
 #include "broker/log/files/remover.h"
@@ -38,6 +39,7 @@ class DirectoryHome : public SharedOwner {
     std::size_t thread_count() const;  // that load or close the logs
     const DiskThreads& threads() const { return x_threads; }
     DirectorySpace& space() { return x_space; }
+    Duration oldest_write_age() const { return x_watch.oldest_age(); }
     CheckpointWriter& checkpoints() { return x_checkpoints; }
     // These three exist after open.
     FileWriter& writer() const { return *x_writer; }
@@ -63,8 +65,17 @@ class DirectoryHome : public SharedOwner {
     // A directory that is left at the close is found again by the next start.
     void remove_later(const std::string& path, std::int64_t delay_ms);
 
+    // Frees the blocks that the file system has allocated behind the ends of segments.
+    void release_preallocation();
+
  private:
+    std::uint64_t unreplicated_bytes() const;
+    void follow_space(SpaceLevel before);
+
     runtime::Runtime& x_runtime;
+    DiskWatch x_watch{x_runtime.loop, x_runtime.disk};
+    // For the writes and syncs that appends and acknowledgements wait for.
+    runtime::Runtime x_watched{x_runtime.loop, x_runtime.network, x_runtime.files, x_watch};
     LogDirectoryOptions x_options;
     Logs x_logs;
     DiskThreads x_threads;
@@ -77,6 +88,7 @@ class DirectoryHome : public SharedOwner {
     DirectorySpace x_space;
     CheckpointWriter x_checkpoints;
     std::shared_ptr<Remover> x_remover;
+    std::int64_t x_released_millis = x_runtime.loop.wall_now().millis;
     bool x_is_offline = false;
     bool x_is_closed = false;
 };

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/journal/options.h"
+#include "broker/log/format/scrub_options.h"
 #include "broker/log/partition/partition_log.h"
 #include "lib/metrics/recent_latency.h"
 
@@ -26,6 +27,7 @@ struct LogDirectoryOptions {
     std::int64_t producer_id_expiration_ms = 86'400'000;
     // Recovery points are also written when the logs have grown by so many bytes: a start after a crash checks what came since.
     std::uint64_t checkpoint_bytes = 64 << 20;
+    std::int64_t reserve_bytes = -1;  // of free space; -1 means kafka::default_disk_reserve
     std::size_t open_files_max = 4096;
     std::size_t directories = 1;  // of the broker; each gets its share of the memory for appends
     // Records are acknowledged before they are synced: after an unclean stop every log is suspect.
@@ -33,6 +35,7 @@ struct LogDirectoryOptions {
     journal::Options journal;            // there is none with acknowledges_unsynced
     std::size_t direct_write_bytes = 0;  // see LogContext
     std::int32_t recovery_threads = 1;   // that load and close logs side by side; taken as 1 to 64
+    ScrubOptions scrub;
     // Gets the time of each sync of a log. May be null; outlives the directory.
     runtime::RecentLatency* sync_times = nullptr;
     // Told once, on the loop, when the directory goes offline.

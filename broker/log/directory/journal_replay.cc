@@ -9,7 +9,9 @@
 #include "broker/journal/journal_reader.h"
 #include "broker/log/directory/foreign_batches.h"
 #include "broker/log/directory/leftovers.h"
+#include "broker/log/directory/spare_file.h"
 #include "broker/log/format/batch_header.h"
+#include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/random.h"
@@ -98,8 +100,9 @@ class LogRestorer {
             if (name && name->suffix == kLogSuffix && name->state.empty()) {
                 x_sizes[name->base_offset] = entry.size;
             } else if (entry.name == kPartitionMetadataFile && entry.size <= kTopicIdFileBytesMax) {
-                const Bytes text = TRY(x_shared.files.read_file(
-                    runtime::join_path(x_folder, entry.name), kTopicIdFileBytesMax));
+                const Bytes text = TRY(
+                    read_replaceable_file(x_shared.files, runtime::join_path(x_folder, entry.name),
+                                          kTopicIdFileBytesMax));
                 if (const auto id = decode_partition_metadata(as_text(text));
                     id && !id->is_zero()) {
                     x_topic_id = *id;
@@ -128,7 +131,16 @@ class LogRestorer {
             note_misfit(fmt::format("{} ends before position {}", name, piece.position));
             return {};
         }
-        if (TRY(has_other_records(file, piece))) {
+        auto has_others = has_other_records(file, piece);
+        if (!has_others) {  // the failure may be transient
+            x_foreign = ForeignBatches();
+            has_others = has_other_records(file, piece);
+        }
+        if (!has_others && is_failed_read(has_others.error())) {
+            note_misfit(fmt::format("{} is unreadable ({})", name, has_others.error().message));
+            return {};
+        }
+        if (TRY(has_others)) {
             note_misfit(
                 fmt::format("{} has other records after position {}", name, piece.position));
             return {};
@@ -383,8 +395,10 @@ Result<JournalReplay> replay_and_remove(runtime::FileSystem& files, const std::s
     const std::vector<TopicPartition> misfits = TRY(restore_durably(reader, shared, volume.get()));
     const auto suspects = is_complete ? misfits : TRY(list_partitions(files, directory));
     TRY(add_suspects(files, directory, suspects));
+    // FUSE and NFS keep an open file under a hidden name, and its directory cannot be removed then.
+    const std::vector<std::string> paths = journal::JournalReader(std::move(reader)).paths();
     if (!is_complete) {
-        TRY(keep_files(files, directory, reader.paths()));
+        TRY(keep_files(files, directory, paths));
     }
     TRY(journal::remove_journal(files, directory));
     return result;
@@ -397,14 +411,16 @@ Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::stri
     auto replay = replay_and_remove(files, directory, mode);
     if (!replay && replay.error().code == Errc::disk_full && mode == ReplayMode::apply) {
         TRY(remove_leftovers(files, directory));
+        if (spare_file_bytes(files, directory) > 0) {
+            resize_spare_file(files, directory, 0);
+        }
         replay = replay_and_remove(files, directory, mode);
     }
     if (!replay && replay.error().code == Errc::disk_full) {
         replay.error().message +=
             ". The replay of the journal needs free space. Enlarge the volume, or move away the "
             "whole directory of a partition that another broker leads and whose ISR lacks this "
-            "broker. Then try again. Never delete single segments or the journal, because all "
-            "replicas can lose those records";
+            "broker. Then try again. Never delete single segments or the journal";
     }
     return replay;
 }

@@ -23,7 +23,8 @@ void warn_unless_removed(const std::string& path, const Status& removed) {
 }
 
 // The names of leftovers are evidence for tidy_folder: a .cleaned file says that the .swap files
-// from its offset on are unfinished, and a .deleted file that the segment of its name was compacted.
+// from its offset on are unfinished, and a .deleted file that the segment of its name was compacted,
+// or that the segments before it are not missing.
 // Where that matters, the smallest file of each offset stays, which is usually an index.
 std::vector<std::string> removable_files(const std::vector<runtime::DirectoryEntry>& entries) {
     std::map<std::pair<std::int64_t, std::string>, std::vector<runtime::DirectoryEntry>> leftovers;
@@ -41,8 +42,13 @@ std::vector<std::string> removable_files(const std::vector<runtime::DirectoryEnt
             has_swap |= file->state == kSwapSuffix;
         }
     }
+    const auto behind_deleted =
+        leftovers.lower_bound({segments.empty() ? 0 : *segments.begin(), ""});
     for (auto& [kind, group] : leftovers) {
-        if (kind.second == kCleanedSuffix ? has_swap : segments.contains(kind.first)) {
+        const bool is_last_deleted =
+            group.size() > 1 && leftovers.upper_bound(kind) == behind_deleted;
+        if (kind.second == kCleanedSuffix ? has_swap
+                                          : is_last_deleted || segments.contains(kind.first)) {
             group.erase(std::ranges::min_element(group, {}, &runtime::DirectoryEntry::size));
         }
         std::ranges::transform(group, std::back_inserter(names), &runtime::DirectoryEntry::name);

@@ -5,6 +5,7 @@
 #include "broker/log/directory/directory_load.h"
 #include "broker/log/directory/remote_topics.h"
 #include "broker/log/directory/retention_checks.h"
+#include "broker/log/directory/scrub.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/base/check.h"
 #include "lib/kafka/topic_name.h"
@@ -16,6 +17,7 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::int64_t kFlushCheckMs = 1000;
+constexpr std::uint64_t kLowRetentionSeconds = 5;
 constexpr auto kCurrent = DirectoryLogs::Kind::current;
 constexpr auto kFuture = DirectoryLogs::Kind::future;
 
@@ -36,11 +38,14 @@ class LogDirectory::State : public DirectoryHome {
 
     DirectoryLogs logs{*this};
     LoadedDirectory loaded;
+    bool has_retention_begun = false;
+    Scrub scrub{*this, logs};
     RetentionChecks retention{runtime().loop, options(), logs.of(kCurrent),
                               [this] { return is_working(); }};
 
  private:
     RemoteTopics x_remote_topics;
+    std::uint64_t x_low_seconds = 0;
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
 };
 
@@ -63,11 +68,21 @@ void LogDirectory::State::check_every_second() {
         x_size_at_checkpoint = size;
         checkpoints().save(std::array{kRecoveryPointFile});
     }
-    retention.resume();
+    space().tick(size);
+    // A lower retention is the usual cure for a full disk, so it must not wait for the interval.
+    const SpaceLevel level = space().figures().level;
+    const bool is_urgent =
+        level >= SpaceLevel::full ||
+        (level == SpaceLevel::low && ++x_low_seconds % kLowRetentionSeconds == 0);
+    is_urgent&& has_retention_begun ? retention.check() : retention.resume();
+    if (level >= SpaceLevel::full) {
+        release_preallocation();
+    }
 }
 
 Status LogDirectory::State::close_logs() {
     TRY(check_online());
+    space().measure_now(true);
     const std::vector<PartitionLog*> all = logs.all();
     const auto changed = static_cast<std::size_t>(
         std::ranges::count_if(all, [](const auto* log) { return !log->parts().is_as_found(); }));
@@ -117,10 +132,16 @@ LogDirectory::~LogDirectory() {
 Result<std::unique_ptr<LogDirectory>> LogDirectory::open(runtime::Runtime& runtime,
                                                          LogDirectoryOptions options) {
     CHECK(options.config_of != nullptr);
-    auto state = std::make_shared<State>(runtime, std::move(options));
+    auto state = std::make_shared<State>(runtime, options);
     TRY(state->open());
-    state->loaded = TRY(load_directory(state->logs));
-    state->space().open(state->volume());
+    auto loaded = load_directory(state->logs);
+    if (!loaded && loaded.error().code == Errc::disk_full && state->space().give_up_spare()) {
+        state = std::make_shared<State>(runtime, std::move(options));
+        TRY(state->open());
+        loaded = load_directory(state->logs);
+    }
+    state->loaded = TRY(std::move(loaded));
+    state->space().measure_now(false);
     return std::unique_ptr<LogDirectory>(new LogDirectory(std::move(state)));
 }
 
@@ -172,6 +193,22 @@ std::uint64_t LogDirectory::size_bytes() const {
 }
 const SpaceFigures& LogDirectory::space() const {
     return x_state->space().figures();
+}
+const Scrub& LogDirectory::scrub() const {
+    return x_state->scrub;
+}
+const std::shared_ptr<SpaceLedger>& LogDirectory::ledger() const {
+    return x_state->space().ledger();
+}
+void LogDirectory::set_reserve(std::int64_t bytes) {
+    x_state->space().set_reserve(bytes);
+    x_state->space().refresh([] {});
+}
+Duration LogDirectory::oldest_write_age() const {
+    return x_state->oldest_write_age();
+}
+void LogDirectory::note_stray(std::string path) {
+    x_state->space().add_stray(std::move(path));
 }
 journal::Figures LogDirectory::journal_figures() const {
     return x_state->journal() ? x_state->journal()->figures() : journal::Figures{};
@@ -228,8 +265,14 @@ Status LogDirectory::set_meta(std::int32_t broker_id, const std::string& cluster
     }
     meta.broker_id = broker_id;
     meta.cluster_id = cluster_id;
-    return x_state->offline_on_error(runtime().files.replace_file(
-        x_state->path_of(kMetaPropertiesFile), as_bytes(encode_meta_properties(meta))));
+    const auto write = [&] {
+        return runtime().files.replace_file(x_state->path_of(kMetaPropertiesFile),
+                                            as_bytes(encode_meta_properties(meta)));
+    };
+    const Status written = write();
+    const bool has_made_room =
+        !written && written.error().code == Errc::disk_full && x_state->space().give_up_spare();
+    return x_state->offline_on_error(has_made_room ? write() : written);
 }
 
 Result<PartitionLog*> LogDirectory::create(const TopicPartition& partition,
@@ -307,14 +350,17 @@ void LogDirectory::start() {
     for (const std::string& folder : std::exchange(state.loaded.folders_to_remove, {})) {
         state.remove_later(folder, options.initial_task_delay_ms);
     }
-    state.every(options.initial_task_delay_ms, options.retention_check_ms,
-                [&state] { state.retention.check(); });
+    state.every(options.initial_task_delay_ms, options.retention_check_ms, [&state] {
+        state.has_retention_begun = true;
+        state.retention.check();
+    });
     state.every(options.initial_task_delay_ms, options.checkpoint_ms, [&state] {
         state.checkpoints().save(std::array{kRecoveryPointFile, kLogStartFile});
     });
     state.every(
         options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
         [&state] { state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile}); });
+    state.scrub.start();
     state.every(kFlushCheckMs, kFlushCheckMs, [&state] { state.check_every_second(); });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);
     state.every(idle_ms, idle_ms, [&state] { state.writer().close_idle_files(); });

@@ -18,6 +18,8 @@
 
 namespace millrace::broker::log {
 
+class Scrub;
+
 class LogDirectory {
  public:
     // Takes the lock, loads (and recovers) every partition. Blocks; runs before the loop serves.
@@ -55,9 +57,16 @@ class LogDirectory {
     std::uint64_t size_bytes() const;
     // The bytes of all queued writes. The directory must be online.
     std::uint64_t unwritten_bytes() const;
+    // The age of the oldest unfinished write or sync of a log, the journal or a checkpoint.
+    Duration oldest_write_age() const;
+    // Counts a stray directory that was made for one of its logs. It may be known already.
+    void note_stray(std::string path);
     journal::Figures journal_figures() const;
+    const Scrub& scrub() const;
     // As last measured; see refresh_space.
     const SpaceFigures& space() const;
+    const std::shared_ptr<SpaceLedger>& ledger() const;
+    void set_reserve(std::int64_t bytes);
 
     // create and remove take effect at once, and queue their changes to the files. If those fail,
     // the directory goes offline. Errors: invalid_argument (not a topic name or a partition number;

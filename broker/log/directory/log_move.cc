@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/log/format/batch_header.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
@@ -54,6 +55,15 @@ LogMove::LogMove(LogDirectory& source, LogDirectory& destination, const TopicPar
       x_on_wait_over(std::move(on_wait_over)) {
     log_info("log", "{} is moving from {} to {}", partition.to_string(), source.path(),
              destination.path());
+    // A move that goes on after a restart was accepted before, and pauses if it does not fit.
+    (void)x_room.ask(x_current.size_bytes() -
+                     std::min(x_current.size_bytes(), x_future->size_bytes()));
+}
+
+bool LogMove::must_wait() const {
+    const bool lacks_room = x_refused_bytes > 0 && !has_failed() &&
+                            !x_destination.ledger()->check(SpaceUse::bulk, x_refused_bytes);
+    return (x_current.parts().claims().is_rewriting() || lacks_room) && !is_finishing();
 }
 
 LogMove::~LogMove() {
@@ -239,6 +249,14 @@ Status LogMove::append(const CopiedPiece& piece) {
         return {};
     }
     if (!piece.batches.empty()) {
+        const Status room = x_room.take(piece.batches.size());
+        x_refused_bytes = room ? 0 : piece.batches.size();
+        if (!room) {
+            log_limited(LogLevel::warning, "log", x_source.runtime().loop.now(),
+                        "the move to {} pauses: {}", x_future->directory(), room.error().message);
+            end_pause();
+            return {};
+        }
         x_unsynced_bytes += piece.batches.size();
         x_copied_bytes += piece.batches.size();
         TRY(append_to_copy(*x_future, piece.batches));

@@ -33,7 +33,7 @@ class LogMove {
     void end_pause();
 
     const LogDirectory& destination() const { return x_destination; }
-    bool must_wait() const { return x_current.parts().claims().is_rewriting() && !is_finishing(); }
+    bool must_wait() const;
     // The current log takes no appends, so the move must have its turn and not be throttled.
     bool is_finishing() const { return x_phase >= Phase::paused; }
     // The move can no longer be cancelled.
@@ -61,7 +61,9 @@ class LogMove {
     LogDirectory& x_destination;
     PartitionLog& x_current;
     SegmentClaims::Claim x_claim = x_current.parts().claims().take(SegmentClaims::Purpose::move);
-    PartitionLog* x_future;  // the same as x_current once the log has moved
+    SpaceClaim x_room{x_destination.ledger()};
+    std::uint64_t x_refused_bytes = 0;  // of the last piece, if the destination had no room
+    PartitionLog* x_future;             // the same as x_current once the log has moved
     std::function<void()> x_on_wait_over;
     Phase x_phase = Phase::copying;
     bool x_is_waiting = false;

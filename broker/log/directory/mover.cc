@@ -207,6 +207,13 @@ Status Mover::move(const TopicPartition& partition, LogDirectory& destination) {
     LogDirectory* source = directory_of(partition);
     CHECK(source != nullptr);
     if (source != &destination) {
+        if (Status room =
+                SpaceClaim(destination.ledger()).ask(source->find(partition)->size_bytes());
+            !room) {
+            log_warning("log", "{} is not moved to {}: {}", partition.to_string(),
+                        destination.path(), room.error().message);
+            return room;
+        }
         TRY(destination.create_future(*source->find(partition)));
         x_state->add(*source, destination, partition);
         x_state->schedule();

@@ -4,12 +4,21 @@
 
 #include "broker/log/files/file_writer.h"
 #include "broker/log/files/log_file.h"
+#include "broker/log/format/checkpoints.h"
+#include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
 
 Status ignore_missing(Status status) {
     return status || status.error().code == Errc::not_found ? Status{} : status;
+}
+
+Status as_failed_sync(Status status) {
+    if (!status && status.error().code == Errc::disk_full) {
+        status.error().code = Errc::io_error;
+    }
+    return status;
 }
 
 FileQueue::FileQueue(std::shared_ptr<OpenFiles> open_files, std::string folder)
@@ -19,6 +28,7 @@ void FileQueue::start_queueing(FileWriter& writer, Callback on_progress) {
     CHECK(is_idle());
     x_writer = writer.weak_from_this();
     x_budget = writer.budget();
+    x_space = writer.space();
     x_on_progress = std::move(on_progress);
 }
 
@@ -78,12 +88,47 @@ Status FileQueue::rename_folder(std::string path) {
 }
 
 Status FileQueue::sync_folder() {
-    return run([this](runtime::FileSystem& files) { return files.sync_directory(x_disk_folder); });
+    return run([this](runtime::FileSystem& files) {
+        return as_failed_sync(files.sync_directory(x_disk_folder));
+    });
 }
 
 Status FileQueue::in_folder(const std::function<Status(const std::string&)>& work) {
     const std::lock_guard moving(x_moving);
+    const Status status = work(x_disk_folder);
+    if (status) {
+        return {};
+    }
+    TRY(restore_folder(status.error()));
     return work(x_disk_folder);
+}
+
+// Succeeds if the cause is that somebody has removed a file or the directory of an open log, which
+// it then creates again. Without its own files the whole log directory is gone, as after an unmount.
+Status FileQueue::restore_folder(const Error& cause) {
+    runtime::FileSystem& files = x_open_files->files();
+    if (cause.code != Errc::not_found) {
+        return fail(cause);
+    }
+    if (!TRY(files.is_present(x_disk_folder))) {
+        const std::string parent = runtime::parent_of(x_disk_folder);
+        if (!x_budget ||
+            !parse_partition_folder(x_disk_folder.substr(x_disk_folder.rfind('/') + 1)) ||
+            (!files.exists(runtime::join_path(parent, kRecoveryPointFile)) &&
+             !files.exists(runtime::join_path(parent, kLockFile)))) {
+            return fail(cause);
+        }
+        TRY(files.make_durable_directories(x_disk_folder));
+        x_has_new_harm = true;
+    }
+    return {};
+}
+
+void FileQueue::report_harm() {
+    if (x_has_new_harm && x_on_harm) {
+        x_has_new_harm = false;
+        x_on_harm();
+    }
 }
 
 Status FileQueue::run(Operation operation) {
@@ -145,7 +190,7 @@ FileQueue::Callback FileQueue::hold() {
     ++x_holds;
     (void)run([this, outcome](runtime::FileSystem&) {
         const std::lock_guard lock(x_mutex);
-        return *outcome;
+        return as_failed_sync(*outcome);
     });
     return [self = shared_from_this(), outcome](const Status& status) {
         if (const std::lock_guard lock(self->x_mutex); status) {
@@ -173,7 +218,7 @@ Status FileQueue::remove_padding() {
 // operation can begin the next one.
 Status FileQueue::cut_padding() {
     if (const auto file = x_padded.file.lock()) {
-        TRY(ignore_missing(file->cut_zeros(x_padded.end)));
+        TRY(ignore_missing(as_failed_sync(file->cut_zeros(x_padded.end))));
     }
     x_padded = {};
     return {};
@@ -182,6 +227,11 @@ Status FileQueue::cut_padding() {
 Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
     if (entry.operation) {
         TRY(cut_padding());
+        const Status status = entry.operation(x_open_files->files());
+        if (status) {
+            return {};
+        }
+        TRY(restore_folder(status.error()));
         return entry.operation(x_open_files->files());
     }
     const std::shared_ptr<LogFile> padded = x_padded.file.lock();
@@ -189,11 +239,11 @@ Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
                            entry.bytes >= direct.bytes_min && entry.file.get() == direct.file;
     if (is_direct && padded != entry.file) {
         TRY(cut_padding());
+        x_padded = {entry.file, entry.position, {}};  // a write that fails may leave zeros too
     }
     TRY(entry.file->write(entry.cuts, entry.position, entry.pieces, entry.bytes,
                           is_direct ? &x_padded.tail : nullptr));
     if (is_direct) {
-        x_padded.file = entry.file;
         x_padded.end = entry.position + entry.bytes;
     } else if (padded == entry.file) {
         x_padded.end = entry.position + entry.bytes;
@@ -212,6 +262,14 @@ Status FileQueue::drain(const DirectWrites& direct) {
     for (; status && next != entries.end(); ++next) {
         lock.unlock();
         status = perform(*next, direct);
+        if (!status && status.error().code == Errc::disk_full && x_space && x_space->note_stall()) {
+            status.error().code = Errc::busy;
+            // The appends of a deleted log must not hold up the deletion, which makes room.
+            if (const std::string path = folder();
+                next->file && is_deleted_folder(path.substr(path.rfind('/') + 1))) {
+                status = {};
+            }
+        }
         lock.lock();
         if (!status) {
             break;
@@ -263,6 +321,7 @@ void FileQueue::collect() {
     if (const auto writer = x_writer.lock()) {
         writer->note_room();
     }
+    report_harm();
     x_on_progress(status);
     // A callback may add others, which wait for the next call, or detach the queue.
     for (std::size_t left = x_waiters.size();

@@ -10,6 +10,7 @@
 
 #include "broker/log/files/memory_budget.h"
 #include "broker/log/files/open_files.h"
+#include "broker/log/files/space_ledger.h"
 #include "lib/base/shared_bytes.h"
 #include "lib/runtime/locks.h"
 
@@ -20,10 +21,12 @@ class LogFile;
 
 // Turns the error not_found into success.
 Status ignore_missing(Status status);
+// Turns disk_full into io_error. A write may wait for room, but a sync is never tried again.
+Status as_failed_sync(Status status);
 
 class FileQueue : public std::enable_shared_from_this<FileQueue> {
  public:
-    // An operation that fails with busy (no descriptor is free) is run again later.
+    // An operation that fails with busy (no descriptor is free) or disk_full is run again later.
     using Operation = std::move_only_function<Status(runtime::FileSystem&)>;
     using Callback = std::move_only_function<void(const Status&)>;
     // A log that has gathered this many bytes writes them.
@@ -82,7 +85,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
         std::size_t bytes_min;
     };
     // Performs what is queued now. Blocks, and any thread may call it. Errors: busy (it has stopped
-    // at a hold or for lack of a descriptor), and the queue's failure.
+    // at a hold or for lack of a descriptor or of room), and the queue's failure.
     Status drain(const DirectWrites& direct = {});
     // A direct write pads its file with zeros. They are cut off durably before the next operation,
     // or by this call. Blocks. Errors: busy (no descriptor is free), and those of the disk.
@@ -91,6 +94,9 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Status in_folder(const std::function<Status(const std::string&)>& work);
     // Calls the callbacks that are due. The loop calls it after a thread has drained the queue.
     void collect();
+    // After a file was found missing or unreadable, the next collect or report_harm tells the loop.
+    void set_on_harm(std::function<void()> tell) { x_on_harm = std::move(tell); }
+    void report_harm();
 
  private:
     friend class FileWriter;
@@ -121,6 +127,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
                     const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
     Status perform(Entry& entry, const DirectWrites& direct);
+    Status restore_folder(const Error& cause);
     Status cut_padding();
     Status start();
     Status start_if_gathered();
@@ -129,8 +136,12 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
 
     std::shared_ptr<OpenFiles> x_open_files;
     std::shared_ptr<MemoryBudget> x_budget;  // null until start_queueing
+    std::shared_ptr<SpaceLedger> x_space;    // likewise
+
+    runtime::Atomic<bool> x_has_new_harm = false;
 
     // The loop's own.
+    std::function<void()> x_on_harm;
     std::weak_ptr<FileWriter> x_writer;
     Callback x_on_progress;
     std::vector<Waiter> x_waiters;

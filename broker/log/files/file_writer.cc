@@ -31,7 +31,8 @@ FileWriter::FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime:
       x_threads(options.threads),
       x_closer(std::make_shared<runtime::FileCloser>(disk, options.threads.background)),
       x_open_files(std::make_shared<OpenFiles>(files, options.open_files_max, x_closer)),
-      x_budget(std::make_shared<MemoryBudget>(options.directories)) {}
+      x_budget(std::make_shared<MemoryBudget>(options.directories)),
+      x_space(options.space) {}
 
 // Queued operations hold their files, and the files hold their queue.
 FileWriter::~FileWriter() {
@@ -139,7 +140,7 @@ void FileWriter::finish(const std::shared_ptr<Job>& job) {
 }
 
 void FileWriter::retry_later(const QueuePointer& queue, const Error& error) {
-    if (!queue->is_held()) {
+    if (!queue->is_held() && !x_space->is_stalled()) {
         log_limited(LogLevel::warning, "log", x_loop.now(),
                     "a write waits for a file descriptor; raise ulimit -n: {}", error.message);
     }

@@ -24,6 +24,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
         DiskThreads threads = {};
         std::size_t open_files_max = 4096;
         std::size_t directories = 1;  // of the broker, which share its memory
+        std::shared_ptr<SpaceLedger> space = std::make_shared<SpaceLedger>();
     };
 
     FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
@@ -34,6 +35,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
 
     const std::shared_ptr<OpenFiles>& open_files() const { return x_open_files; }
     const std::shared_ptr<MemoryBudget>& budget() const { return x_budget; }
+    const std::shared_ptr<SpaceLedger>& space() const { return x_space; }
 
     // Drains the queue from the end of this turn on.
     void write_soon(FileQueue& queue);
@@ -69,10 +71,11 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     std::shared_ptr<runtime::FileCloser> x_closer;
     std::shared_ptr<OpenFiles> x_open_files;
     std::shared_ptr<MemoryBudget> x_budget;
+    std::shared_ptr<SpaceLedger> x_space;
     // Each of these three holds a queue at most once.
     std::deque<QueuePointer> x_due;
     std::vector<QueuePointer> x_gathered;
-    std::vector<QueuePointer> x_stalled;  // they wait for a descriptor
+    std::vector<QueuePointer> x_stalled;  // they wait for a descriptor or for room
     std::vector<runtime::Task> x_waiters;
     std::vector<std::shared_ptr<Job>> x_jobs;  // the running ones
     std::size_t x_write_backs = 0;

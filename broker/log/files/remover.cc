@@ -56,6 +56,27 @@ struct Remover::Removal {
     }
 };
 
+void Remover::after_delay(Duration delay, runtime::Task task) {
+    x_delayed.emplace(++x_delays, std::move(task));
+    end_delay_after(x_is_urgent ? Duration{} : delay, x_delays);
+}
+
+void Remover::set_urgent(bool is_urgent) {
+    if (!std::exchange(x_is_urgent, is_urgent) && is_urgent) {
+        for (const auto& [number, task] : x_delayed) {
+            end_delay_after({}, number);
+        }
+    }
+}
+
+void Remover::end_delay_after(Duration delay, std::uint64_t number) {
+    x_loop.run_after(delay, [weak = weak_from_this(), number] {
+        if (const auto self = weak.lock(); self && self->x_delayed.contains(number)) {
+            self->x_delayed.extract(number).mapped()();
+        }
+    });
+}
+
 void Remover::add(std::vector<std::string> paths, bool is_tree) {
     x_removals.push_back(std::make_shared<Removal>(std::move(paths), is_tree, x_loop.now()));
     if (x_removals.size() == 1) {
@@ -93,7 +114,8 @@ void Remover::end_step(Duration took) {
             }
         });
         x_removals.pop_front();
-    } else if (x_reads.are_producers_active() && x_loop.now() - removal.asked_at < kPatience) {
+    } else if (!x_is_urgent && x_reads.are_producers_active() &&
+               x_loop.now() - removal.asked_at < kPatience) {
         pause = std::min(took * kPausePerStep, kStepPauseMax);
     }
     if (pause > Duration{}) {

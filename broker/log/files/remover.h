@@ -4,6 +4,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,6 +28,10 @@ class Remover : public std::enable_shared_from_this<Remover> {
     // Missing files are no error. Readers that hold a file keep it whole.
     void remove_files(std::vector<std::string> paths) { add(std::move(paths), false); }
     void remove_tree(std::string path) { add({std::move(path)}, true); }
+    // Runs a task that asks for a removal after the delay, or as soon as removals are urgent.
+    void after_delay(Duration delay, runtime::Task task);
+    // While the disk is short of room there are no delays and no pauses.
+    void set_urgent(bool is_urgent);
     // Begins no further step. The next start removes what is left.
     void stop() { x_is_stopped = true; }
 
@@ -34,6 +39,7 @@ class Remover : public std::enable_shared_from_this<Remover> {
     struct Removal;
 
     void add(std::vector<std::string> paths, bool is_tree);
+    void end_delay_after(Duration delay, std::uint64_t number);
     void start_step();
     void end_step(Duration took);
 
@@ -43,6 +49,9 @@ class Remover : public std::enable_shared_from_this<Remover> {
     runtime::DiskLane x_lane;
     const ReadQueue& x_reads;
     std::deque<std::shared_ptr<Removal>> x_removals;  // the first one is under way
+    std::map<std::uint64_t, runtime::Task> x_delayed;
+    std::uint64_t x_delays = 0;
+    bool x_is_urgent = false;
     bool x_is_stopped = false;
 };
 

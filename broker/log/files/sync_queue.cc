@@ -29,7 +29,7 @@ Status rename_temporary(runtime::FileSystem& files, const SyncWork& work) {
 }
 
 Status sync_small_file(runtime::FileSystem& files, const std::string& path) {
-    return TRY(files.open(path, runtime::OpenMode::read_write))->sync_data();
+    return as_failed_sync(TRY(files.open(path, runtime::OpenMode::read_write))->sync_data());
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ Status SyncWork::sync_each(runtime::FileSystem& file_system) const {
         }));
     }
     for (const auto& file : files) {
-        TRY(file->sync_written());
+        TRY(as_failed_sync(file->sync_written()));
         if (releases_pages) {
             file->release_old_pages();
         }
@@ -59,9 +59,10 @@ Status SyncWork::sync_each(runtime::FileSystem& file_system) const {
             TRY(ignore_missing(sync_small_file(file_system, runtime::join_path(folder, name))));
         }
         if (syncs_folder) {
-            TRY(file_system.sync_directory(folder));
+            TRY(as_failed_sync(file_system.sync_directory(folder)));
         }
-        return syncs_parent ? file_system.sync_directory(runtime::parent_of(folder)) : Status{};
+        return syncs_parent ? as_failed_sync(file_system.sync_directory(runtime::parent_of(folder)))
+                            : Status{};
     });
 }
 
@@ -90,7 +91,7 @@ struct SyncQueue::Batch {
             }
         }
         if (volume) {
-            volume_status = run_by_volume(files);
+            volume_status = as_failed_sync(run_by_volume(files));
             return;
         }
         if (entries.size() > 1) {

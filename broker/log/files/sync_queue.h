@@ -32,7 +32,7 @@ struct SyncWork {
     bool releases_pages = false;  // of the files, after a sync file by file
     FileQueue::DirectWrites direct = {};
 
-    // Both block. Errors: io_error, disk_full, not_found, busy (nothing is lost; try again).
+    // Both block. Errors: io_error, not_found; disk_full and busy (nothing is lost; try again).
     Status write(bool may_be_direct = false) const;
     Status sync_each(runtime::FileSystem& file_system) const;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/log/files/file_writer.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/wire/crc32c.h"
@@ -127,6 +128,7 @@ Status store(LogParts& log, std::span<Incoming> batches, const SharedBytes& owne
         all.bytes += batch.header.size;
         all.max_timestamp = std::max(all.max_timestamp, batch.header.max_timestamp);
     }
+    log.context().writer.space()->charge(all.bytes);
     TRY(log.roller().make_room(all));
     SegmentSet& segments = log.segments();
     Segment& active = segments.active();
@@ -162,6 +164,30 @@ std::optional<AppendResult> begin_append(LogParts& log) {
     log.truncations().cancel();
     if (const auto& failure = log.life().failure()) {
         return refuse_append(log, ErrorCode::kafka_storage_error, failure->to_string());
+    }
+    return std::nullopt;
+}
+
+std::optional<AppendResult> refuse_by_size(const LogParts& log, const BatchHeader& header,
+                                           bool is_client) {
+    // No setting may refuse a marker: its transaction could never end.
+    const std::size_t limited_bytes = header.control() ? 0 : header.size;
+    if (limited_bytes > static_cast<std::uint64_t>(log.config().max_message_bytes)) {
+        return refuse_append(log, ErrorCode::message_too_large,
+                             fmt::format("a batch of {} bytes is above max.message.bytes, {}",
+                                         header.size, log.config().max_message_bytes));
+    }
+    if (limited_bytes > static_cast<std::uint64_t>(log.config().segment_bytes)) {
+        return refuse_append(log, ErrorCode::record_list_too_large,
+                             fmt::format("an append of {} bytes is above segment.bytes, {}",
+                                         header.size, log.config().segment_bytes));
+    }
+    // The broker's own records may use the reserve, and then wait in memory until that is full too.
+    const FileWriter& writer = log.context().writer;
+    if (is_client || (writer.space()->is_stalled() && writer.budget()->is_backlogged())) {
+        if (const Status room = writer.space()->check(SpaceUse::producer, header.size); !room) {
+            return refuse_append(log, ErrorCode::kafka_storage_error, room.error().message);
+        }
     }
     return std::nullopt;
 }
@@ -206,17 +232,8 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
         header->record_count < 1 || header->last_offset_delta != header->record_count - 1) {
         return refuse_append(log, ErrorCode::corrupt_message, "an append is one whole batch");
     }
-    // No setting may refuse a marker: its transaction could never end.
-    const std::size_t limited_bytes = header->control() ? 0 : records.size();
-    if (limited_bytes > static_cast<std::uint64_t>(log.config().max_message_bytes)) {
-        return refuse_append(log, ErrorCode::message_too_large,
-                             fmt::format("a batch of {} bytes is above max.message.bytes, {}",
-                                         records.size(), log.config().max_message_bytes));
-    }
-    if (limited_bytes > static_cast<std::uint64_t>(log.config().segment_bytes)) {
-        return refuse_append(log, ErrorCode::record_list_too_large,
-                             fmt::format("an append of {} bytes is above segment.bytes, {}",
-                                         records.size(), log.config().segment_bytes));
+    if (auto refusal = refuse_by_size(log, *header, is_client)) {
+        return *std::move(refusal);
     }
     Incoming batch = take_batch(*header, records);
     if (header->has_producer()) {

@@ -2,6 +2,8 @@
 
 #include "broker/log/files/file_writer.h"
 #include "broker/log/partition/log_parts.h"
+#include "lib/base/limited_log.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::log {
 
@@ -29,7 +31,9 @@ bool AppendGate::needs_active_end() const {
 
 bool AppendGate::is_backlogged() const {
     return x_log.life().is_working() &&
-           (is_blocked() || x_log.context().writer.budget()->is_backlogged() || needs_active_end());
+           (is_blocked() ||
+            (x_log.context().writer.budget()->is_backlogged() && !space()->is_stalled()) ||
+            needs_active_end());
 }
 
 bool AppendGate::is_blocked() const {
@@ -38,6 +42,30 @@ bool AppendGate::is_blocked() const {
 
 bool AppendGate::is_paused() const {
     return x_log.life().is_paused();
+}
+
+const std::shared_ptr<SpaceLedger>& AppendGate::space() const {
+    return x_log.context().writer.space();
+}
+
+bool AppendGate::has_room_for(BytesView batches, SpaceUse use) const {
+    const Status room = space()->check(use, batches.size());
+    if (room) {
+        return true;
+    }
+    for (auto header = parse_batch_header(batches);
+         header && header->control() && header->size <= batches.size();
+         header = parse_batch_header(batches)) {
+        batches = batches.subspan(header->size);
+    }
+    const bool is_needed = batches.empty() || (use == SpaceUse::follower &&
+                                               kafka::is_internal_topic(x_log.partition().topic));
+    if (is_needed) {
+        return true;
+    }
+    log_limited(LogLevel::warning, "log", x_log.loop().now(), "{}: replication pauses: {}",
+                x_log.directory(), room.error().message);
+    return false;
 }
 
 bool AppendGate::prepare() {

@@ -7,6 +7,8 @@
 #include <memory>
 #include <vector>
 
+#include "broker/log/files/space_ledger.h"
+#include "lib/base/bytes.h"
 #include "lib/runtime/loop.h"
 
 namespace millrace::broker::log {
@@ -23,6 +25,10 @@ class AppendGate {
     // Whether even the smallest append must wait, because the log is paused or not settled.
     bool is_blocked() const;
     bool is_paused() const;
+    // A leader's append asks for disk space by itself. Whoever copies records asks beforehand.
+    const std::shared_ptr<SpaceLedger>& space() const;
+    // For a follower. Markers of transactions and the coordinators' records may use the reserve.
+    bool has_room_for(BytesView batches, SpaceUse use) const;
     // Returns whether the active segment is loaded. If it is not, a thread begins to load it.
     bool prepare();
     // Calls then in a later turn when is_backlogged may have changed, also if the log fails.

@@ -10,6 +10,7 @@
 #include "broker/log/format/batch_records.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_retention.h"
+#include "broker/log/partition/lost_files.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -97,7 +98,9 @@ Compaction::Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob 
       x_keys_end(plan.first_dirty),
       x_output_queue(
           std::make_shared<FileQueue>(log.context().writer.open_files(), log.directory())),
-      x_log_queue(log.queue()) {
+      x_log_queue(log.queue()),
+      x_uses_reserve(log.gate().space()->level() >= SpaceLevel::full),
+      x_room(log.gate().space(), x_uses_reserve ? SpaceUse::compaction : SpaceUse::bulk) {
     for (const auto& [base_offset, segment] : log.segments()) {
         // A transaction may end behind what is compacted.
         if (segment->txn_index().count() > 0) {
@@ -200,19 +203,18 @@ void Compaction::end(const Result<CompactionReport>& report) {
         (void)log->life().take_offline(report.error());
     }
     if (!log || !log->life().is_working() || is_ready_for_retention(*log)) {
-        release(report, {});
+        release(report);
         return;
     }
-    prepare_retention(*log, [self = shared_from_this(), report](const auto& missing) {
-        self->release(report, missing.value_or(MissingSegments{}));
-    });
+    prepare_retention(
+        *log, [self = shared_from_this(), report](const Status&) { self->release(report); });
 }
 
 // Retention has its turn here, because the next compaction of the log may begin at once.
-void Compaction::release(const Result<CompactionReport>& report, const MissingSegments& missing) {
+void Compaction::release(const Result<CompactionReport>& report) {
     x_claim.reset();
     if (const auto log = x_log.lock()) {
-        (void)apply_retention(*log, missing);
+        (void)apply_retention(*log);
     }
     x_job.then(report);
 }
@@ -394,6 +396,7 @@ Status Compaction::begin_copying(LogParts& log) {
 Status Compaction::begin_group(LogParts& log) {
     if (x_next_group == x_groups.size()) {
         log.segments().set_cleaned_to(x_keys_end);
+        TRY(save_segment_list(log));
         x_report.key_memory_use = x_keys->use();
         x_report.took = x_loop.now() - x_started;
         end(x_report);
@@ -412,11 +415,8 @@ Status Compaction::make_output() {
         x_sources.begin() + static_cast<std::ptrdiff_t>(x_group_first),
         x_sources.begin() + static_cast<std::ptrdiff_t>(x_group_end), std::uint64_t{0},
         [](std::uint64_t sum, const Source& source) { return sum + source.facts.size; });
-    const std::uint64_t free = TRY(x_files.free_bytes(x_directory));
-    if (free < bytes + bytes / 4) {  // appends go on meanwhile
-        return fail(Errc::disk_full,
-                    fmt::format("a new segment may need {} bytes, and {} are free", bytes, free));
-    }
+    // On a full disk nothing else may make room, so it is worth trying whether what survives fits.
+    TRY(x_room.ask(x_uses_reserve ? 0 : bytes));
     x_unsynced = 0;
     x_output = TRY(Segment::create(*x_output_queue, x_sources[x_group_first].facts.base_offset,
                                    x_now_millis, std::string(kCleanedSuffix)));
@@ -462,6 +462,7 @@ Status Compaction::write_output(const Survivors::Kept& kept) {
     }
     const auto written = parse_batch_header(kept.bytes);
     CHECK(written && written->size == kept.bytes.size());
+    TRY(x_room.spend(kept.bytes.size()));
     const BatchPieces pieces{*written, kept.bytes, {}};
     TRY(x_output->append(std::span(&pieces, 1), x_config.index_interval_bytes, x_now_millis));
     if (kept.aborted) {
@@ -508,6 +509,7 @@ Status Compaction::replace(LogParts& log) {
     TRY(drop_segments(log, log.segments().all().find(base), log.segments().all().lower_bound(end),
                       std::chrono::milliseconds(log.config().file_delete_delay_ms)));
     log.segments().replace(x_replacement);
+    TRY(save_segment_list(log));
     TRY(log.producers().remove_snapshots([&](std::int64_t at) { return at > base && at < end; }));
     x_group_first = x_group_end;
     run(&Compaction::sync_folder, &Compaction::begin_group);

@@ -46,7 +46,7 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     void run_paced(Work work, Next next);
     void go_on(Next next);
     void end(const Result<CompactionReport>& report);
-    void release(const Result<CompactionReport>& report, const MissingSegments& missing);
+    void release(const Result<CompactionReport>& report);
     bool is_current(const LogParts& log) const;
     Status collect(LogParts& log);
     Status open_source();
@@ -112,6 +112,8 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     std::optional<Survivors> x_survivors;
     std::shared_ptr<FileQueue> x_output_queue;  // never started; for one thread at a time
     std::shared_ptr<FileQueue> x_log_queue;
+    const bool x_uses_reserve;
+    SpaceClaim x_room;
     std::shared_ptr<Segment> x_output;       // .cleaned
     std::uint64_t x_unsynced = 0;            // bytes of it
     std::shared_ptr<Segment> x_replacement;  // .swap

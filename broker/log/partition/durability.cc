@@ -196,7 +196,9 @@ void Durability::remove_padding_later() {
 
 void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status) {
     x_is_sync_running = false;
-    if (!status && status.error().code == Errc::busy) {
+    if (!status &&
+        (status.error().code == Errc::busy || (status.error().code == Errc::disk_full &&
+                                               x_home.context().writer.space()->note_stall()))) {
         x_is_sync_wanted |= job != nullptr;
         note_unsynced(taken);
         wait_for_descriptors(status.error());
@@ -220,13 +222,15 @@ void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const S
     start_next();
 }
 
-// Only opening a file has failed, and no sync, so trying again is safe. The pause is random so that
+// Only an open or a write has failed, and no sync, so trying again is safe. The pause is random so that
 // the logs do not take the descriptors from each other for ever.
 void Durability::wait_for_descriptors(const Error& error) {
     runtime::Loop& loop = x_home.loop();
-    log_limited(LogLevel::warning, "log", loop.now(),
-                "{}: the sync waits for a file descriptor; raise ulimit -n: {}",
-                x_home.partition().to_string(), error.message);
+    if (!x_home.context().writer.space()->is_stalled()) {
+        log_limited(LogLevel::warning, "log", loop.now(),
+                    "{}: the sync waits for a file descriptor; raise ulimit -n: {}",
+                    x_home.partition().to_string(), error.message);
+    }
     x_is_sync_running = true;
     const std::chrono::milliseconds pause(
         loop.random().between(kDescriptorPauseMinMs, kDescriptorPauseMaxMs));

@@ -61,7 +61,7 @@ void JournalLink::queue_sync_of_segment(std::int64_t base_offset) {
         return;
     }
     (void)x_home.queue()->run([file = x_segments.at(base_offset).log_file()](runtime::FileSystem&) {
-        return file->sync_written();
+        return as_failed_sync(file->sync_written());
     });
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/log/files/file_writer.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/log_retention.h"
@@ -16,12 +17,16 @@ bool may_change_segments(const LogParts& log) {
 }
 
 // How many of the first segments local retention wants to drop, if they end at or below the bound.
-std::size_t count_local_excess(const LogParts& log, std::int64_t bound) {
+// From a level of the disk on, it wants to drop all of them.
+std::size_t count_local_excess(const LogParts& log, std::int64_t bound,
+                               SpaceLevel urgent = SpaceLevel::low) {
     LogConfig config = log.config();
     config.retention_ms = config.local_retention_ms_in_force();
-    config.retention_bytes = config.local_retention_bytes_in_force();
+    config.retention_bytes = log.context().writer.space()->level() >= urgent
+                                 ? 0
+                                 : config.local_retention_bytes_in_force();
     const SegmentSet& segments = log.segments();
-    return plan_retention(retention_facts(segments, {}, log.now_millis()), config,
+    return plan_retention(retention_facts(segments, log.now_millis()), config,
                           {segments.start_offset(), bound, log.now_millis()})
         .drop;
 }
@@ -74,9 +79,7 @@ void prepare_local_retention(PartitionLog& log, std::function<void(const Status&
         then({});
         return;
     }
-    prepare_retention(log.parts(), [then = std::move(then)](const Result<MissingSegments>& loaded) {
-        then(loaded ? Status() : fail(loaded.error()));
-    });
+    prepare_retention(log.parts(), std::move(then));
 }
 
 Result<bool> roll_for_upload(PartitionLog& log) {
@@ -87,7 +90,8 @@ Result<bool> roll_for_upload(PartitionLog& log) {
         return false;
     }
     if (!is_too_old_to_stay_open(parts) &&
-        count_local_excess(parts, segments.high_watermark()) < segments.all().size()) {
+        count_local_excess(parts, segments.high_watermark(), SpaceLevel::full) <
+            segments.all().size()) {
         return false;
     }
     const Status rolled = parts.roller().roll();

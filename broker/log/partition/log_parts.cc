@@ -47,7 +47,7 @@ Status LogParts::rename_directory(const std::string& directory) {
 
 Status LogParts::sync_directory_name() {
     return queue()->run([parent = runtime::parent_of(directory())](runtime::FileSystem& files) {
-        return files.sync_directory(parent);
+        return as_failed_sync(files.sync_directory(parent));
     });
 }
 

@@ -1,35 +1,24 @@
 #include "broker/log/partition/returned_segment.h"
 
-#include <fmt/format.h>
-
 #include "broker/log/files/file_writer.h"
 #include "broker/log/partition/log_parts.h"
+#include "broker/log/partition/lost_files.h"
 
 namespace millrace::broker::log {
 
-ReturnedSegment::ReturnedSegment(PartitionLog& log, std::int64_t base_offset,
-                                 std::uint64_t needed_bytes)
+ReturnedSegment::ReturnedSegment(PartitionLog& log, std::int64_t base_offset)
     : x_log(log.parts().weak()),
-      x_files(log.parts().context().files),
-      x_directory(log.directory()),
-      x_queue(std::make_shared<FileQueue>(log.parts().context().writer.open_files(), x_directory)),
+      x_queue(
+          std::make_shared<FileQueue>(log.parts().context().writer.open_files(), log.directory())),
       x_index_interval_bytes(log.config().index_interval_bytes),
       x_now_millis(log.parts().now_millis()),
       x_generation(log.generation()),
-      x_needed_bytes(needed_bytes),
       x_base_offset(base_offset),
       x_end_offset(log.ends().first_segment) {}
 
-// A full disk would take the log directory offline, so a quarter more must be free.
 Status ReturnedSegment::create(std::int64_t base_offset) {
     if (x_segment != nullptr) {
         return {};
-    }
-    const std::uint64_t needed = x_needed_bytes + x_needed_bytes / 4;
-    if (const std::uint64_t free = TRY(x_files.free_bytes(x_directory)); free < needed) {
-        return fail(Errc::disk_full,
-                    fmt::format("the records in the bucket need {} bytes in {}, and {} are free",
-                                needed, x_directory, free));
     }
     x_segment =
         TRY(Segment::create(*x_queue, base_offset, x_now_millis, std::string(kReturningSuffix)));
@@ -91,6 +80,7 @@ Status ReturnedSegment::install(PartitionLog& log, BytesView snapshot) {
                                             std::string(kReturningSuffix));
         TRY(segment->change_suffix(""));
         parts.segments().put(segment);
+        TRY(save_segment_list(parts));
         if (!snapshot.empty()) {
             TRY(parts.producers().store_snapshot(base_offset, snapshot));
         }

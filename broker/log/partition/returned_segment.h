@@ -13,8 +13,8 @@ namespace millrace::broker::log {
 
 class ReturnedSegment {
  public:
-    // On the loop. needed_bytes is all that still has to come back to this log.
-    ReturnedSegment(PartitionLog& log, std::int64_t base_offset, std::uint64_t needed_bytes);
+    // On the loop.
+    ReturnedSegment(PartitionLog& log, std::int64_t base_offset);
 
     std::int64_t end_offset() const { return x_end_offset; }
 
@@ -32,13 +32,10 @@ class ReturnedSegment {
     Status create(std::int64_t base_offset);
 
     std::weak_ptr<LogParts> x_log;
-    runtime::FileSystem& x_files;
-    std::string x_directory;
     std::shared_ptr<FileQueue> x_queue;
     std::int32_t x_index_interval_bytes;
     std::int64_t x_now_millis;
     std::uint64_t x_generation;
-    std::uint64_t x_needed_bytes;
     std::int64_t x_base_offset;
     std::int64_t x_end_offset;
     std::shared_ptr<Segment> x_segment;

@@ -15,8 +15,6 @@ from harness.aged_processes import aged_processes, run_procedures
 from harness.aged_router import PATIENCE_SECONDS
 from harness.waiting import eventually
 
-DISK_FAILED = 4
-
 
 def others(aged, broker):
     return [other for other in aged.ledger.brokers if other != broker]
@@ -108,10 +106,8 @@ def full(binaries):
             aged.traffic()
             fill(disk)
             aged.traffic(brokers=[1, 2])
-            assert broker.process.wait(PATIENCE_SECONDS) == DISK_FAILED and "goes offline" in nodes.log_of(0)
-            broker.stop()
+            assert broker.process.poll() is None and "is full" in nodes.log_of(0)
             failing_disks.run("mount", "-o", "remount,size=200m", disk)
-            nodes.start(0)
             aged.lean_on(0)
             check(aged, "the disk is enlarged")
         finally:

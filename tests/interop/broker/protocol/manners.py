@@ -531,12 +531,9 @@ def check_full_disk_broker(coordinator, broker, folder, checks):
                 if process.poll() is not None or not produce(server, "full", value):
                     break
                 acknowledged.append(value)
-            checks.check("a full disk ends the broker with 4", holds_within(lambda: process.poll() is not None, 10) and
-                         process.poll() == EXIT_DISK, f"{process.poll()} {server.log_text()}")
-            checks.check("and it names the log directory", str(server.data) in server.log_text() and "offline" in server.log_text(),
-                         server.log_text())
+            checks.check("a full disk does not end the broker", process.poll() is None, server.log_text())
+            checks.check("and it names the log directory", f"{server.data} is full" in server.log_text(), server.log_text())
             make_room()
-            server.start()
             found = consume(server, "full")
             checks.check("records were acknowledged before", len(acknowledged) > 3, len(acknowledged))
             checks.check("with room again nothing acknowledged is lost", found[:len(acknowledged)] == acknowledged,

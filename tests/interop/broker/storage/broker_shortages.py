@@ -54,7 +54,7 @@ def stored_numbers(broker):
 
 
 def check_full_disk_of_leader(checks, binaries):
-    with plain_cluster(binaries, 2) as (_, (follower, leader)):
+    with plain_cluster(binaries, 2, ["replica.lag.time.max.ms=4000"]) as (_, (follower, leader)):
         def has_state(leader_id, isr):
             return [(each["leader_id"], sorted(each["isr_nodes"])) for each in partitions_of(follower, "events")] == [(leader_id, isr)]
 
@@ -70,12 +70,11 @@ def check_full_disk_of_leader(checks, binaries):
                      holds_within(lambda: is_acknowledged(leader, 0), SECONDS) and all(is_acknowledged(leader, n) for n in range(1, 10)))
 
         disk.fill(leader.process)
-        checks.check("it does not acknowledge a record on the full disk", not is_acknowledged(leader, 10))
-        holds_within(lambda: leader.process.poll() is not None, SECONDS)
-        checks.equal("it exits with the status for a failed disk", leader.process.poll(), EXIT_DISK)
-        checks.check("the follower leads and is the only replica in sync",
+        checks.check("it refuses records on the full disk", holds_within(lambda: not is_acknowledged(leader, 10), SECONDS))
+        checks.check("the follower leads and acknowledges a record", holds_within(lambda: is_acknowledged(follower, 11), SECONDS))
+        checks.check("it is the only replica in sync",
                      holds_within(lambda: has_state(follower.id, [follower.id]), SECONDS), partitions_of(follower, "events"))
-        checks.check("the new leader acknowledges a record", holds_within(lambda: is_acknowledged(follower, 11), SECONDS))
+        checks.equal("the broker with the full disk keeps running", leader.process.poll(), None)
         # A record that was not acknowledged may or may not be stored.
         checks.equal("it has every acknowledged record, in order", [n for n in stored_numbers(follower) if n != 10], [*range(10), 11])
 

@@ -232,7 +232,7 @@ TEST_CASE("a new partition goes to the next directory when the disk of the first
     REQUIRE(replicas.obtain({"older", kafka::PartitionId(0)}, {}, true));
     broker.disk.run_until_idle();
     broker.files.set_fault([](std::string_view, const std::string& path) {
-        return path.starts_with("/second") ? std::optional(Error{Errc::disk_full, "full"})
+        return path.starts_with("/second") ? std::optional(Error{Errc::io_error, "broken"})
                                            : std::nullopt;
     });
     REQUIRE(replicas.obtain({"new", kafka::PartitionId(0)}, {}, true));
@@ -429,6 +429,21 @@ TEST_CASE("a deletion is not reported as done while the directory has its name")
     REQUIRE(response.value().partition_errors.at(0).error_code ==
             code(fails ? ErrorCode::kafka_storage_error : ErrorCode::none));
     REQUIRE(broker.files.exists("/logs/t-0") == fails);
+}
+
+TEST_CASE("a deletion on a disk that hangs stays queued, and lets the controller go on") {
+    LoneBroker broker;
+    REQUIRE(broker.ask(leader_of("t", 2, 1), 7)->error_code == 0);
+    broker.disk.hold(broker.directory->threads().writes);
+    const auto exchange = broker.begin(stop_of("t", 2), 4);
+    broker.loop.advance(32s);
+    REQUIRE(broker.directory->oldest_write_age() > 30s);
+    const auto response = LoneBroker::answer_of<kafka::StopReplicaRequest>(*exchange);
+    REQUIRE(response.value().partition_errors.at(0).error_code == 0);
+    broker.disk.release(broker.directory->threads().writes);
+    broker.disk.run_until_idle();
+    REQUIRE(broker.directory->oldest_write_age() == 0s);
+    REQUIRE_FALSE(broker.files.exists("/logs/t-0"));
 }
 
 TEST_CASE("the appends of a coordinator wait in order while a move pauses their log") {

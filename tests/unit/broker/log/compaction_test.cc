@@ -415,24 +415,25 @@ TEST_CASE("Retention waits until a log is compacted") {
 
 // It may be compaction that keeps the disk from filling up.
 TEST_CASE("A compaction needs little more room than its largest new segment") {
-    struct SmallDisk : millrace::testing::MemoryFileSystem {
-        std::uint64_t free = 0;
-        Result<std::uint64_t> free_bytes(const std::string&) override { return free; }
-    };
     World world;
-    SmallDisk files;
-    const auto writer = std::make_shared<FileWriter>(world.loop, files, world.disk,
-                                                     FileWriter::Options{.open_files_max = 64});
-    const auto syncs = std::make_shared<SyncQueue>(world.loop, files, world.disk, nullptr);
-    const LogContext context{world.loop, files,   world.disk,   *world.remover,
-                             *syncs,     *writer, *world.reads, [](auto&) {}};
-    auto log = *PartitionLog::open(context, partition_of("t"), "/logs/t-0", compacted(), {});
+    auto log = world.open(compacted());
+    SpaceLedger& space = *world.writer->space();
     Random random(12);
     Model model;
     fill(world, *log, random, model);
-    files.free = 1000;
-    REQUIRE(compact(world, *log).error().code == Errc::disk_full);
-    files.free = 2600;  // segments have up to 2000 bytes
+    if (GENERATE(false, true)) {  // It pauses before producers do, and uses the reserve after that.
+        space.measured({1'400'000, 1'000'000, space.charged()});
+        REQUIRE(compact(world, *log).error().code == Errc::disk_full);
+        space.measured({900'000, 1'000'000, space.charged()});
+    } else {
+        space.measured({.usable_bytes = 1000, .charged = space.charged()});
+        REQUIRE(compact(world, *log).error().code == Errc::disk_full);
+        // Segments have up to 2000 bytes, and those that were replaced give their room back.
+        world.files.set_fault([&](std::string_view, const std::string&) {
+            space.measured({.usable_bytes = 2600, .charged = space.charged()});
+            return std::optional<Error>();
+        });
+    }
     REQUIRE(compact(world, *log));
 }
 

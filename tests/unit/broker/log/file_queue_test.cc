@@ -132,7 +132,7 @@ TEST_CASE("The first failure drops all later operations, and every waiter is tol
     Queued world;
     const auto file = world.create("a");
     world.settle();
-    world.fail_on("write", Errc::disk_full);
+    world.fail_on("write", Errc::io_error);
     add(*file, as_bytes("lost"));
     REQUIRE(file->rename("b"));
     std::vector<Errc> told;
@@ -143,7 +143,7 @@ TEST_CASE("The first failure drops all later operations, and every waiter is tol
     REQUIRE(file->remove());
     world.queue->after(tell);
     world.settle();
-    REQUIRE(told == std::vector{Errc::disk_full, Errc::disk_full});
+    REQUIRE(told == std::vector{Errc::io_error, Errc::io_error});
     REQUIRE(world.files.exists("/logs/a"));
     REQUIRE(world.writer->budget()->unwritten() == 0);
 }

@@ -27,10 +27,11 @@ TEST_CASE("Leftovers go, except for a small file where recovery needs to see the
     const auto path = [](std::int64_t base, std::string_view suffix) {
         return "/logs/t-0/" + segment_file_name(base, suffix);
     };
-    const std::vector kept{path(5, ".log"), path(5, ".index.deleted"), path(9, ".log"),
-                           path(9, ".index.swap"), path(9, ".log.cleaned")};
-    const std::vector gone{path(0, ".log.deleted"), path(0, ".index.deleted"),
-                           path(5, ".log.deleted")};
+    const std::vector kept{path(3, ".index.deleted"), path(5, ".log"),
+                           path(5, ".index.deleted"), path(9, ".log"),
+                           path(9, ".index.swap"),    path(9, ".log.cleaned")};
+    const std::vector gone{path(3, ".log.deleted"), path(0, ".log.deleted"),
+                           path(0, ".index.deleted"), path(5, ".log.deleted")};
     for (const auto* paths : {&kept, &gone}) {
         for (const std::string& file : *paths) {
             world.files.put(file, Bytes(file.contains(".log") ? 100 : 8));

@@ -66,7 +66,7 @@ struct Tiered : World {
                                   records(first, static_cast<std::size_t>(log->log_end_offset())));
     }
     Status bring_back(std::int64_t base_offset) {
-        ReturnedSegment returned(*log, base_offset, 1000);
+        ReturnedSegment returned(*log, base_offset);
         TRY(returned.append(records(static_cast<std::size_t>(base_offset), 22)));
         TRY(returned.finish({}));
         const Status installed = returned.install(*log, {});
@@ -238,12 +238,15 @@ TEST_CASE("Segments come back one by one, and a crash at any step leaves no gap"
     }
 }
 
-TEST_CASE("Records do not come back to a disk that they would fill") {
+TEST_CASE("A disk that is short of room gives up the uploaded segments", "[space]") {
     Tiered t;
+    t.config.local_retention_bytes = 1 << 30;
+    t.log->set_config(t.config);
+    REQUIRE_FALSE(t.drop(15));
+    t.writer->space()->measured({1400, 1000, t.writer->space()->charged()});
     REQUIRE(t.drop(15));
-    t.files.set_free_bytes(1100);
-    REQUIRE(t.bring_back(8).error().code == Errc::disk_full);
-    REQUIRE_FALSE(t.log->failed());
+    REQUIRE(t.log->local_start_offset() == 15);
+    REQUIRE(t.log->log_start_offset() == 0);
 }
 
 TEST_CASE("A read below the local start is an error on a broker without a bucket") {

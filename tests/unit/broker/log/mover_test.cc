@@ -108,6 +108,25 @@ struct TwoDisks : World {
 
 }  // namespace
 
+TEST_CASE("A move that does not fit is refused, and one that runs out of room pauses", "[space]") {
+    TwoDisks disks;
+    const auto leave_free = [&](std::uint64_t bytes) {
+        disks.files.set_free_bytes(bytes);
+        refresh_space(std::array{disks.b.get()}, [] {});
+        disks.settle();
+    };
+    leave_free(disks.log().size_bytes() - 1);
+    REQUIRE(disks.mover->move(kId, *disks.b).error().code == Errc::disk_full);
+    REQUIRE(disks.b->find_future(kId) == nullptr);
+    leave_free(1 << 20);
+    disks.copy_a_part();
+    leave_free(10);
+    disks.run(5s);
+    REQUIRE(disks.b->find_future(kId)->log_end_offset() < 30);
+    leave_free(1 << 20);
+    disks.require_arrival();
+}
+
 TEST_CASE("After a clean start and a move, a producer may repeat its last five batches") {
     TwoDisks world;
     std::vector<Bytes> sent;

@@ -352,6 +352,8 @@ TEST_CASE("Without room for a journal the logs are synced one by one", "[journal
     Broker broker(2);
     if (GENERATE(true, false)) {
         broker.files.free = 100 << 10;
+        refresh_space(std::array{&broker.directory()}, [] {});
+        broker.settle();
     } else {
         broker.files.set_fault([](std::string_view operation, const std::string& path) {
             return operation == "write" && path.ends_with("/next")
@@ -365,6 +367,7 @@ TEST_CASE("Without room for a journal the logs are synced one by one", "[journal
     REQUIRE(broker.log(0).durability().synced_end() == 2);
     REQUIRE_FALSE(broker.has_journal());
     broker.files.free = 1 << 30;
+    refresh_space(std::array{&broker.directory()}, [] {});
     broker.files.set_fault(nullptr);
     broker.run(61s);
     broker.fill_journal();
@@ -395,6 +398,22 @@ TEST_CASE("Log directories share the memory for appends that wait for a frame", 
     const std::uint64_t appends = broker.figures().appends;
     broker.round(50'000);
     REQUIRE(broker.figures().appends == appends + 2);
+}
+
+TEST_CASE("A frame that finds no room is written again", "[journal][space]") {
+    Broker broker(1);
+    broker.fill_journal();
+    broker.files.set_fault([](std::string_view operation, const std::string&) {
+        return operation == "write" ? std::optional(Error{Errc::disk_full, "full"}) : std::nullopt;
+    });
+    broker.produce(0);
+    broker.run(2s);
+    REQUIRE(broker.log(0).durability().durable_end() == 2);
+    broker.files.set_fault(nullptr);
+    broker.run(200ms);
+    REQUIRE(broker.log(0).durability().durable_end() == 3);
+    broker.crash(Crash::power);
+    REQUIRE(broker.log(0).log_end_offset() == 3);
 }
 
 TEST_CASE("A failed journal write or checkpoint takes the directory offline", "[journal]") {

@@ -164,7 +164,7 @@ TEST_CASE("A failed write takes the directory offline, and moves no end") {
     Directory world;
     PartitionLog& log = world.create();
     world.files.set_fault([](std::string_view operation, const std::string&) {
-        return operation == "write" ? std::optional(Error{Errc::disk_full, "full"}) : std::nullopt;
+        return operation == "write" ? std::optional(Error{Errc::io_error, "broken"}) : std::nullopt;
     });
     REQUIRE(append(log, make_batch()).ok());
     GENERATE(false, true) ? log.durability().sync_soon() : log.durability().write_soon();
