@@ -1,6 +1,7 @@
 """File systems whose power can fail, each in a file of its own: what was not synced is gone afterwards."""
 import contextlib
 import ctypes
+import errno
 import fcntl
 import os
 import pathlib
@@ -37,7 +38,7 @@ def folder_of_images():
         try:
             yield pathlib.Path(folder)
         finally:
-            run("umount", folder)
+            run("umount", "--lazy", folder)
 
 
 def run(*words):
@@ -49,6 +50,32 @@ def run(*words):
 def skip(why):
     print(f"skipped: no file systems whose power can fail: {why}", flush=True)
     sys.exit(SKIPPED)
+
+
+def mount(stack, folder, *command):
+    folder.mkdir()
+    run(*command, folder)
+    stack.callback(run, "umount", "--lazy", folder)
+    return folder
+
+
+def mount_image(stack, image, mebibytes, kind, folder):
+    with open(image, "wb") as file:
+        file.truncate(mebibytes << 20)
+    run(f"mkfs.{kind}", "-q", *["-b", "4096"] * (kind == "ext4"), image)
+    return mount(stack, folder, "mount", "-o", "loop", image)
+
+
+def fill(path):
+    with open(path, "ab", buffering=0) as filler:
+        for size in 1 << 20, 4096, 4096:  # A sync can return space that the file system had reserved.
+            try:
+                while True:
+                    filler.write(bytes(size))
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+            os.fsync(filler.fileno())
 
 
 class Disk:
