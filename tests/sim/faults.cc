@@ -1,8 +1,10 @@
 #include "tests/sim/faults.h"
 
+#include <algorithm>
 #include <array>
 
 #include "lib/base/check.h"
+#include "tests/sim/accidents/accidents.h"
 
 namespace millrace::sim {
 
@@ -29,6 +31,13 @@ void Faults::plan(Duration from, Duration to, bool power_only) {
             std::chrono::milliseconds(random.between(to_millis(from), to_millis(to)));
         const Injection kind = kinds[random.below(kinds.size())];
         later(at, [this, kind] { (this->*kind)(any(x_machines.servers)); });
+    }
+    for (const std::string& server : x_machines.servers) {
+        Accidents* const accidents = x_world.options_of(server).accidents;
+        if (accidents != nullptr && std::ranges::count(x_accidents, accidents) == 0) {
+            x_accidents.push_back(accidents);
+            accidents->plan(from, to);
+        }
     }
 }
 
@@ -69,6 +78,7 @@ const std::vector<Faults::Injection>& Faults::ensemble_injections() {
 
 void Faults::heal() {
     x_quiet = true;
+    std::ranges::for_each(x_accidents, &Accidents::end);
     std::vector<std::string> all = x_machines.servers;
     all.insert(all.end(), x_machines.clients.begin(), x_machines.clients.end());
     for (const std::string& one : all) {

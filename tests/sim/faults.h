@@ -18,7 +18,7 @@ class Faults {
     // The world outlives it.
     Faults(World& world, Machines machines) : x_world(world), x_machines(std::move(machines)) {}
 
-    // Between the times given, some of all kinds of faults, or losses of power alone.
+    // Between the times given, some of all kinds of faults, or losses of power alone. The world's accidents come on top.
     void plan(Duration from, Duration to, bool power_only);
     std::size_t planned() const { return x_planned; }
     // Nothing goes wrong any more, and what went wrong is mended. In most runs every server starts once more without what was not
@@ -71,6 +71,7 @@ class Faults {
 
     World& x_world;
     Machines x_machines;
+    std::vector<Accidents*> x_accidents;  // of each cluster among the machines
     std::size_t x_planned = 0;
     bool x_quiet = false;
 };

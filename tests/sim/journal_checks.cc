@@ -7,6 +7,7 @@
 #include "broker/journal/journal_directory.h"
 #include "broker/log/directory/journal_replay.h"
 #include "lib/runtime/direct_files.h"
+#include "tests/sim/accidents/accidents.h"
 #include "tests/sim/sim_inode.h"
 #include "tests/sim/stored_journal.h"
 
@@ -55,6 +56,10 @@ void JournalChecks::before_start(const std::string& broker,
     SimDisk& disk = x_world.disk(broker);
     if (disk.is_sick()) {
         return;  // a fault of the disk is meant for the broker
+    }
+    if (const Accidents* accidents = x_world.options_of(broker).accidents;
+        accidents != nullptr && accidents->has_harmed(broker)) {
+        return;  // the journal may have records of files that are gone
     }
     SimFileSystem files(disk);
     for (const std::string_view entry : log_directories) {

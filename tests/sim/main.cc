@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "lib/base/log.h"
+#include "tests/sim/accidents/accidents.h"
 #include "tests/sim/backup/backup_scenario.h"
 #include "tests/sim/link/link_scenario.h"
 #include "tests/sim/registry/registry_scenario.h"
@@ -43,7 +44,7 @@ struct Arguments {
 };
 
 // What to say when a broken invariant ends the process; written by a signal handler, so ready beforehand.
-char replay_line[256];
+char replay_line[512];
 
 void say_how_to_replay(int) {
     (void)!::write(2, replay_line, std::strlen(replay_line));
@@ -64,6 +65,12 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.registry_failovers == 0
              ? ""
              : fmt::format(" --registry {}", options.registry_failovers)) +
+        (options.accidents.empty()
+             ? ""
+             : fmt::format(" --accidents {}",
+                           options.accidents == accident_names()
+                               ? "all"
+                               : fmt::to_string(fmt::join(options.accidents, ",")))) +
         (options.situation.empty() ? "" : " --situation " + options.situation);
     return fmt::format("build/release/tests/sim_test --seed {}{}{}{}{} --verbose", options.seed,
                        options.ensemble ? " --ensemble" : "",
@@ -178,6 +185,7 @@ int run_all(const Arguments& arguments) {
     std::size_t power_losses = 0;
     std::size_t replays = 0;
     bool has_situation = false;
+    bool has_accident = false;
     for (const std::uint64_t seed : seeds) {
         const ScenarioOptions options = arguments.with_seed(seed);
         const Outcome outcome = run_seed(options);
@@ -185,6 +193,9 @@ int run_all(const Arguments& arguments) {
         power_losses += outcome.power_losses;
         replays += outcome.replays;
         has_situation = has_situation || outcome.situations.contains(arguments.scenario.situation);
+        for (const std::string& accident : options.accidents) {
+            has_accident = has_accident || outcome.situations.contains(accident);
+        }
         ++run;
         if (failed > 0 && arguments.stops_at_failure) {
             break;
@@ -197,6 +208,10 @@ int run_all(const Arguments& arguments) {
         fmt::print("no start needed the records of a journal\n");
         return 1;
     }
+    if (!arguments.scenario.accidents.empty() && !arguments.seed && !has_accident) {
+        fmt::print("no accident was possible; run more seeds, or a world with several replicas\n");
+        return 1;
+    }
     if (!arguments.scenario.situation.empty() && !has_situation) {
         fmt::print(
             "the situation {} did not occur; run more seeds, and choose some whose line names it\n",
@@ -204,6 +219,18 @@ int run_all(const Arguments& arguments) {
         return 1;
     }
     return failed == 0 ? 0 : 1;
+}
+
+void add_accidents(CLI::App& app, ScenarioOptions& scenario) {
+    std::vector<std::string> choices = accident_names();
+    choices.emplace_back("all");
+    const auto choose = [&scenario](const std::vector<std::string>& names) {
+        scenario.accidents = std::ranges::count(names, "all") > 0 ? accident_names() : names;
+    };
+    app.add_option_function<std::vector<std::string>>(
+           "--accidents", choose, "what people do to the brokers' disks, in any world")
+        ->delimiter(',')
+        ->check(CLI::IsMember(choices));
 }
 
 // These worlds choose their own servers and clients.
@@ -262,6 +289,7 @@ int main(int argc, char** argv) {
         ->check(CLI::IsMember(millrace::sim::storage_scenario_names()))
         ->excludes("--ensemble", "--brokers");
     millrace::sim::add_worlds(app, scenario);
+    millrace::sim::add_accidents(app, scenario);
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
     app.add_flag("--expect-torn", arguments.expects_tear,

@@ -11,7 +11,9 @@
 namespace millrace::sim {
 
 void RemovalChecks::watch(const std::string& broker) {
-    x_brokers.insert(broker);
+    if (!x_brokers.insert(broker).second) {
+        return;
+    }
     x_world.disk(broker).observe_removals(
         [this, broker](const Removal& removal) { before_removal(broker, removal); });
 }
@@ -184,12 +186,24 @@ void RemovalChecks::erase_held(Batches& batches, const std::string& broker, std:
     }
 }
 
+RemovalChecks::Batches RemovalChecks::needed(std::int32_t partition) {
+    Batches batches = x_committed[partition];
+    const std::int64_t deletable_end = x_workload.deletable_end[partition];
+    std::erase_if(batches,
+                  [&](const auto& batch) { return batch.second.end_offset <= deletable_end; });
+    return batches;
+}
+
+std::optional<std::int64_t> RemovalChecks::first_missing(const std::string& broker,
+                                                         std::int32_t partition) {
+    Batches missing = needed(partition);
+    erase_held(missing, broker, partition, "");
+    return missing.empty() ? std::nullopt : std::optional(missing.begin()->first);
+}
+
 void RemovalChecks::check_all_stored() {
     for (const auto& [partition, committed] : x_committed) {
-        Batches missing = committed;
-        const std::int64_t deletable_end = x_workload.deletable_end[partition];
-        std::erase_if(missing,
-                      [&](const auto& batch) { return batch.second.end_offset <= deletable_end; });
+        Batches missing = needed(partition);
         for (const std::string& broker : x_brokers) {
             erase_held(missing, broker, partition, "");
         }

@@ -52,6 +52,8 @@ class RemovalChecks {
                     std::uint64_t unwritten_bytes = 0) const;
     // Reports every committed batch that is on no disk although nothing ordered its deletion.
     void check_all_stored();
+    // The offset of the first such batch that is not on this broker's disk.
+    std::optional<std::int64_t> first_missing(const std::string& broker, std::int32_t partition);
     // How many removals of committed batches were judged.
     std::size_t checked() const { return x_checked; }
 
@@ -62,6 +64,8 @@ class RemovalChecks {
     };
     using Batches = std::map<std::int64_t, Batch>;  // by base offset
 
+    // The committed batches whose deletion nothing has ordered.
+    Batches needed(std::int32_t partition);
     void before_removal(const std::string& broker, const Removal& removal);
     void judge(const std::string& broker, const Removal& removal, const StoredSegment& segment);
     // Erases the batches that the broker holds outside the given path.

@@ -14,7 +14,8 @@ using broker::replica::Partition;
 void ReplicaChecks::begins(const std::string& machine) {
     x_running_since.erase(machine);
     x_tiered_starts.forget(machine);
-    if (!x_damaged.contains(machine)) {
+    x_accidents->begins(machine);
+    if (!x_damaged.contains(machine) && !x_accidents->has_harmed(machine)) {
         x_seen[machine].clear();
     }
 }
@@ -47,7 +48,7 @@ void ReplicaChecks::look(const std::string& machine, broker::server::Node& node)
             }
         }
         if (!x_rewinding.contains(partition->id().topic)) {
-            read(machine, key, *partition);
+            x_world.disk(machine).observe([&] { read(machine, key, *partition); });
         }
         x_removals.stored(
             machine, partition->id(),
@@ -66,6 +67,7 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
     if (node.replicas() == nullptr) {
         return;
     }
+    x_accidents->look(machine, node);
     x_tiered_starts.look(machine, *node.replicas(), x_rewinding);
     if (!x_removals.has_retention()) {
         return;

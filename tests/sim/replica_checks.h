@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/server/node.h"
+#include "tests/sim/accidents/accidents.h"
 #include "tests/sim/removal_checks.h"
 #include "tests/sim/tiered_starts.h"
 #include "tests/sim/world.h"
@@ -18,7 +19,10 @@ class ReplicaChecks {
  public:
     // The world and the removal checks, which are told what is committed, outlive these checks.
     ReplicaChecks(World& world, RemovalChecks& removals)
-        : x_world(world), x_removals(removals), x_tiered_starts(world) {}
+        : x_world(world),
+          x_removals(removals),
+          x_tiered_starts(world),
+          x_accidents(make_accidents(world)) {}
 
     // A life of the broker begins.
     void begins(const std::string& machine);
@@ -44,6 +48,9 @@ class ReplicaChecks {
     // The history of the cluster is set back, so leader epochs and offsets come again.
     void end() { x_has_ended = true; }
 
+    // Those of this cluster, which have to know what its replicas hold.
+    Accidents& accidents() const { return *x_accidents; }
+    const World& world() const { return x_world; }
     const TieredStarts& tiered_starts() const { return x_tiered_starts; }
     std::size_t elections() const { return x_leaders.size(); }
 
@@ -62,6 +69,7 @@ class ReplicaChecks {
     World& x_world;
     RemovalChecks& x_removals;
     TieredStarts x_tiered_starts;
+    std::unique_ptr<Accidents> x_accidents;
     Observer x_observer;
     std::set<std::string> x_damaged;
     std::set<std::string> x_compacted;

@@ -12,16 +12,6 @@ namespace millrace::sim {
 
 namespace {
 
-SimDisk::InodePtr durable_copy_of(const SimDisk::Inode& inode) {
-    auto copy = std::make_shared<SimDisk::Inode>();
-    copy->is_directory = inode.is_directory;
-    copy->bytes = copy->durable = inode.bytes;
-    for (const auto& [name, child] : inode.entries) {
-        copy->entries[name] = copy->durable_entries[name] = durable_copy_of(*child);
-    }
-    return copy;
-}
-
 class RollbackScenario : public StorageScenario {
  public:
     explicit RollbackScenario(Stage stage) : x_world(stage.world), x_kafka(stage.kafka) {}
@@ -143,14 +133,14 @@ std::unique_ptr<StorageScenario> make_rollback_scenario(StorageScenario::Stage s
 }
 
 SimDisk::InodePtr back_up_coordinator(World& world) {
-    return durable_copy_of(*world.disk("coordinator").find("/data/zk"));
+    return world.disk("coordinator").find("/data/zk")->durable_copy();
 }
 
 void restore_coordinator(World& world, const SimDisk::Inode& backup) {
     world.note("coordinator", "restore", "");
     world.crash("coordinator", CrashKind::power);
     const SimDisk::InodePtr data = world.disk("coordinator").find("/data");
-    data->entries["zk"] = data->durable_entries["zk"] = durable_copy_of(backup);
+    data->entries["zk"] = data->durable_entries["zk"] = backup.durable_copy();
 }
 
 }  // namespace millrace::sim

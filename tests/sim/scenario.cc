@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tests/sim/accidents/aftermath.h"
 #include "tests/sim/ensemble_checks.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kafka_workload.h"
@@ -31,7 +32,7 @@ class Scenario {
  public:
     explicit Scenario(const ScenarioOptions& options)
         : x_options(options),
-          x_world(options.seed),
+          x_world(options.seed, options.accidents),
           x_checks(x_world),
           x_zk([this](std::string what) { x_world.violation(std::move(what)); }, options.ensemble),
           x_kafka([this](std::string what) { x_world.violation(std::move(what)); }),
@@ -39,7 +40,8 @@ class Scenario {
           x_replica_checks(x_world, x_removals),
           x_journal_checks(x_world),
           x_storage(make_storage_scenario(options.storage,
-                                          {x_world, x_kafka, x_replica_checks, x_removals})) {
+                                          {x_world, x_kafka, x_replica_checks, x_removals})),
+          x_aftermath(make_aftermath({x_world, x_kafka, x_replica_checks, x_removals})) {
         x_world.trace().set_verbose(options.verbose);
         const std::uint64_t drawn = x_world.random().below(10);
         const bool needs_brokers =
@@ -96,6 +98,7 @@ class Scenario {
         x_storage->when_healed();
         if (await_unity() && await_progress() && read_and_check()) {
             x_storage->finish();
+            x_aftermath->finish();
         }
         return outcome(faults.planned());
     }
@@ -158,6 +161,7 @@ class Scenario {
         x_servers.push_back(name);
         x_world.add_machine(name, std::move(options), std::move(make));
         x_storage->prepare_disk(name);
+        x_aftermath->prepare_disk(name);
         x_world.start(name);
         if (x_options.lying_disks) {
             // What the first start writes is safe: the servers start again, with less than they acknowledged.
@@ -191,6 +195,7 @@ class Scenario {
         ConfigSource settings =
             draw_broker_settings(random, x_zk.connect_string(), x_kafka.replicas);
         x_storage->configure(settings, options);
+        x_aftermath->configure(settings, options);
         // Requests of version 2 must also be safe while the level is not raised.
         if (x_options.consumer_groups || x_options.queues ||
             (x_options.transactions_v2 && random.chance(0.7))) {
@@ -237,7 +242,7 @@ class Scenario {
 
     void draw_mover() {
         if (x_kafka.replicas == 3 && x_storage->allows_reassignment() &&
-            x_world.random().chance(0.5)) {
+            x_aftermath->allows_reassignment() && x_world.random().chance(0.5)) {
             add_kafka_client("mover", kafka_mover(x_world, "mover", x_kafka));
         }
     }
@@ -362,6 +367,7 @@ class Scenario {
     bool read_and_check() {
         x_world.run_for(kExpiryMax);
         x_storage->when_quiet();
+        x_aftermath->when_quiet();
         if (x_options.ensemble && x_checks.division() + x_checks.difference() != "") {
             x_world.violation(
                 fmt::format("all is quiet: {} {}", x_checks.division(), x_checks.difference()));
@@ -453,6 +459,7 @@ class Scenario {
     ReplicaChecks x_replica_checks;
     JournalChecks x_journal_checks;
     std::unique_ptr<StorageScenario> x_storage;
+    std::unique_ptr<StorageScenario> x_aftermath;
     int x_brokers = 0;
     std::vector<std::string> x_servers;
     std::vector<std::string> x_clients;

@@ -29,6 +29,7 @@ struct ScenarioOptions {
     std::string situation = {};    // the name of a situation to provoke; empty: none
     int registry_failovers = 0;    // of the writer of a schema registry; 0: no registry
     bool verbose = false;
+    std::vector<std::string> accidents = {};  // the names of those to draw from
 };
 
 struct Outcome {

@@ -81,7 +81,9 @@ void SimDisk::die_in_change(std::uint64_t number, runtime::Task then) {
 void SimDisk::observe(const std::function<void()>& reads) {
     const DiskFault fault = std::exchange(x_fault, DiskFault::none);
     const Duration waited = x_wait_time;
+    const bool was_observed = std::exchange(x_is_observed, true);
     reads();
+    x_is_observed = was_observed;
     x_fault = fault;
     x_wait_time = waited;
 }
@@ -91,7 +93,7 @@ Status SimDisk::allow(DiskFault kind, const std::string& path) {
         return {};
     }
     x_fault = DiskFault::none;
-    x_failed_at = x_events.now();
+    x_failed_at = x_broken_at = x_events.now();
     x_on_fault(path);
     return fail(Errc::io_error, path + ": the disk failed");
 }
@@ -101,6 +103,13 @@ Status SimDisk::allow_change(const std::string& path) {
         x_dead = true;
         x_on_death();
         return fail(Errc::io_error, path + ": the machine crashes");
+    }
+    return {};
+}
+
+Status SimDisk::allow_entry(const std::string& path) const {
+    if (x_entries_need_room && x_room == 0) {
+        return fail(Errc::disk_full, "no space left for " + path);
     }
     return {};
 }
@@ -181,6 +190,7 @@ void SimDisk::begin_call(std::string_view call, const std::string& path) {
     if (x_call_time_max > Duration{}) {
         x_wait_time += Duration(x_random.between(0, x_call_time_max.count()));
     }
+    x_wait_time = std::max(x_wait_time, x_stopped_until - x_events.now());
     if (x_mounts.empty()) {
         return;
     }
@@ -194,6 +204,18 @@ void SimDisk::begin_call(std::string_view call, const std::string& path) {
 void SimDisk::hang(const std::string& name, Duration length) {
     x_hung_mount = "/data/" + name;
     x_hung_until = x_events.now() + length;
+}
+
+void SimDisk::stop_device(Duration length) {
+    x_stopped_until = std::max(x_stopped_until, x_events.now() + length);
+}
+
+void SimDisk::erase(const std::string& path) {
+    if (const auto [folder, name] = parent_of(path); folder != nullptr) {
+        sync_entries(folder);
+        folder->entries.erase(name);
+        folder->durable_entries.erase(name);
+    }
 }
 
 void SimDisk::charge_read() {
@@ -210,6 +232,16 @@ void SimDisk::make_durable(const Change& change) {
     if (change.to != nullptr) {
         change.to->durable_entries[change.to_name] = change.inode;
     }
+}
+
+void SimDisk::sync_entries(const InodePtr& folder) {
+    std::erase_if(x_changes, [&](const Change& change) {
+        const bool concerned = change.from == folder || change.to == folder;
+        if (concerned) {
+            make_durable(change);
+        }
+        return concerned;
+    });
 }
 
 void SimDisk::lose_changes() {

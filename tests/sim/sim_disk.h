@@ -53,6 +53,15 @@ class SimDisk {
     void fail_next(DiskFault kind, std::function<void(const std::string& path)> then);
     // Files may grow by so many bytes together; absent: for ever.
     void set_room(std::optional<std::uint64_t> bytes) { x_room = bytes; }
+    // The size that its volumes report. Only set_room limits the files.
+    void set_capacity(std::uint64_t bytes) { x_capacity = bytes; }
+    // Without room, no file or directory can be created either, as on XFS.
+    void set_entries_need_room(bool need) { x_entries_need_room = need; }
+    // Another program removes the file or the tree, if it exists, and syncs the directory.
+    void erase(const std::string& path);
+    // No call on any mount returns before the time has passed.
+    void stop_device(Duration length);
+    Instant stopped_until() const { return x_stopped_until; }
     // The change with that number from now on is the last one the machine begins; a write is cut short in it. Everything fails
     // after it, until the next life. then is told at once.
     void die_in_change(std::uint64_t number, runtime::Task then);
@@ -64,6 +73,8 @@ class SimDisk {
     bool is_sick() const { return x_fault != DiskFault::none || x_room; }
     // When something failed last.
     Instant failed_at() const { return x_failed_at; }
+    // The same without the lack of room.
+    Instant broken_at() const { return x_broken_at; }
     // Syncs of files and folders so far.
     std::uint64_t syncs() const { return x_syncs; }
 
@@ -111,6 +122,7 @@ class SimDisk {
     // To be asked before an operation: whether it fails now.
     Status allow(DiskFault kind, const std::string& path);
     Status allow_change(const std::string& path);
+    Status allow_entry(const std::string& path) const;
     std::uint64_t take_room(std::uint64_t wanted);
     // How many bytes of a write that is cut short arrive, when so many could.
     std::uint64_t arriving(std::uint64_t offset, std::uint64_t bytes) const;
@@ -118,6 +130,7 @@ class SimDisk {
     void fail_writeback(Inode& file, const std::string& path);
     void forget_failed(Inode& inode);
     static void make_durable(const Change& change);
+    void sync_entries(const InodePtr& folder);
     void lose_changes();
     void settle(Inode& inode);
     void lose_sectors(Inode& file);
@@ -162,6 +175,11 @@ class SimDisk {
     DiskFault x_fault = DiskFault::none;
     std::function<void(const std::string& path)> x_on_fault;
     Instant x_failed_at{};
+    Instant x_broken_at{};
+    Instant x_stopped_until{};
+    bool x_entries_need_room = false;
+    bool x_is_observed = false;
+    std::uint64_t x_capacity = std::uint64_t{1} << 40;
     std::optional<std::uint64_t> x_room;
     std::uint64_t x_changes_left = 0;  // 0: no end is planned
     runtime::Task x_on_death;

@@ -36,12 +36,16 @@ class SimFile : public File, public runtime::DirectWriter {
             return std::size_t{0};
         }
         const std::size_t count = std::min<std::size_t>(buffer.size(), bytes.size() - offset);
+        if (!x_disk.x_is_observed && !x_inode->is_readable(offset, offset + count)) {
+            return fail(Errc::io_error, x_path + " has an unreadable block");
+        }
         std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(offset), count, buffer.begin());
         return count;
     }
     bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
         const Bytes& bytes = x_inode->bytes;
-        if (!alive() || offset + buffer.size() > bytes.size() || x_disk.misses_cache()) {
+        if (!alive() || offset + buffer.size() > bytes.size() || x_disk.misses_cache() ||
+            !x_inode->is_readable(offset, offset + buffer.size())) {
             return false;
         }
         std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(offset), buffer.size(),
@@ -194,6 +198,7 @@ Result<std::unique_ptr<File>> SimFileSystem::open(const std::string& path, OpenM
         TRY(x_disk.allow_change(path));
     }
     if (inode == nullptr) {
+        TRY(x_disk.allow_entry(path));
         inode = std::make_shared<SimDisk::Inode>();
         inode->modified_millis = x_disk.wall_millis();
         folder->entries.emplace(name, inode);
@@ -242,6 +247,7 @@ Status SimFileSystem::make_directories(const std::string& path) {
     SimDisk::InodePtr at = x_disk.x_root;
     for (const std::string& part : SimDisk::parts_of(path)) {
         if (!at->entries.contains(part)) {
+            TRY(x_disk.allow_entry(path));
             TRY(x_disk.allow_change(path));
         }
         SimDisk::InodePtr& child = at->entries[part];
@@ -273,6 +279,9 @@ Status SimFileSystem::rename(const std::string& from, const std::string& to) {
     TRY(x_disk.allow_change(to));
     x_disk.announce({.path = to});
     x_disk.announce({.path = from, .new_path = to});
+    if (const SimDisk::InodePtr replaced = x_disk.find(to)) {
+        x_disk.give_room(replaced->bytes.size());
+    }
     old_folder->entries.erase(old_name);
     folder->entries[name] = inode;
     x_disk.x_changes.push_back({old_folder, old_name, folder, name, inode});
@@ -324,19 +333,13 @@ Status SimFileSystem::sync_directory(const std::string& path) {
     if (x_disk.x_lying) {
         return {};
     }
-    std::erase_if(x_disk.x_changes, [&](const SimDisk::Change& change) {
-        const bool concerned = change.from == folder || change.to == folder;
-        if (concerned) {
-            SimDisk::make_durable(change);
-        }
-        return concerned;
-    });
+    x_disk.sync_entries(folder);
     return {};
 }
 
 Result<std::uint64_t> SimFileSystem::free_bytes(const std::string& path) {
     x_disk.begin_call("inspect", path);
-    return x_disk.x_room.value_or(std::uint64_t{1} << 40);
+    return x_disk.x_room.value_or(x_disk.x_capacity);
 }
 
 Result<std::unique_ptr<runtime::FileLock>> SimFileSystem::lock(const std::string& path) {

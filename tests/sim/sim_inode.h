@@ -15,6 +15,7 @@ struct SimDisk::Inode {
     Bytes durable;
     std::set<std::uint64_t> dirty;        // sectors
     std::set<std::uint64_t> given_up;     // sectors that a failed sync left as if they were clean
+    std::set<std::uint64_t> unreadable;   // sectors, until they are written or cut off
     bool has_unreported_failure = false;  // by a sync of the volume
     // Of a folder.
     std::map<std::string, InodePtr> entries;
@@ -24,7 +25,23 @@ struct SimDisk::Inode {
         for (std::uint64_t sector = from / kSectorBytes; sector * kSectorBytes < to; ++sector) {
             dirty.insert(sector);
             given_up.erase(sector);
+            unreadable.erase(sector);
         }
+    }
+    bool is_readable(std::uint64_t from, std::uint64_t to) const {
+        const auto bad = unreadable.lower_bound(from / kSectorBytes);
+        return bad == unreadable.end() || *bad * kSectorBytes >= to;
+    }
+    // What a snapshot of the frozen file system has.
+    InodePtr durable_copy() const {
+        auto copy = std::make_shared<Inode>();
+        copy->is_directory = is_directory;
+        copy->modified_millis = modified_millis;
+        copy->bytes = copy->durable = bytes;
+        for (const auto& [name, child] : entries) {
+            copy->entries[name] = copy->durable_entries[name] = child->durable_copy();
+        }
+        return copy;
     }
     void write(std::uint64_t offset, BytesView piece) {
         const std::uint64_t end = offset + piece.size();

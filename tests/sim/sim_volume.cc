@@ -46,7 +46,7 @@ class SimVolume : public runtime::Volume {
     }
     Result<std::uint64_t> total_bytes() const override {
         x_disk.begin_call("inspect", x_path);
-        return std::uint64_t{1} << 40;
+        return x_disk.x_capacity;
     }
 
  private:

@@ -31,7 +31,7 @@ inline std::vector<std::string> situation_names() {
             std::string(kRequestAfterExpiry), std::string(kLowerBrokerEpoch)};
 }
 
-// How often each situation has occurred. The keys are the constants of this file.
+// How often each situation has occurred. The keys are the constants of this file, and the names of accidents.
 using SituationCounts = std::map<std::string_view, std::size_t>;
 
 class Situations {

@@ -340,6 +340,7 @@ class ZeroedPagesScenario : public WatchedScenario {
         set(settings, "log.flush.offset.checkpoint.interval.ms", 500);
         set(settings, "log.initial.task.delay.ms", 500);
         x_victim = any_broker();
+        x_replicas.accidents().set_victim(x_victim);
         x_kafka.expects_damage = true;
         x_replicas.expect_damage(x_victim);
         x_removals.expect_damage(x_victim);
@@ -473,6 +474,7 @@ class PageCacheScenario : public WatchedScenario {
         set(settings, "millrace.flush.before.ack", "false");
         set(settings, "min.insync.replicas", 2);
         x_victim = any_broker();
+        x_replicas.accidents().set_victim(x_victim);
     }
     bool allows_reassignment() const override { return false; }
     void plan(Duration fault_time) override {
@@ -501,6 +503,7 @@ class RestoreScenario : public WatchedScenario {
     bool allows_reassignment() const override { return false; }
     void plan(Duration) override {
         x_kafka.gains_replicas = true;
+        x_replicas.accidents().set_victim("");
         back_up_when_written();
     }
     void finish() override {

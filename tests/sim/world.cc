@@ -37,8 +37,10 @@ struct World::Life {
     std::unique_ptr<Program> program;
 };
 
-World::World(std::uint64_t seed)
-    : x_random(seed), x_fabric(x_events, x_trace, x_situations, x_random.next()) {}
+World::World(std::uint64_t seed, std::vector<std::string> accidents)
+    : x_accidents(std::move(accidents)),
+      x_random(seed),
+      x_fabric(x_events, x_trace, x_situations, x_random.next()) {}
 
 World::~World() {
     for (auto& [name, machine] : x_machines) {
@@ -66,6 +68,10 @@ MachineOptions& World::options_of(const std::string& name) {
     return x_machines.at(name).options;
 }
 
+bool World::has_machine(const std::string& name) const {
+    return x_machines.contains(name);
+}
+
 bool World::running(const std::string& name) const {
     return x_machines.at(name).life != nullptr;
 }
@@ -82,6 +88,7 @@ void World::start(const std::string& name) {
     note(name, "start", "");
     machine.life = std::make_unique<Life>(*this, name, machine);
     machine.stopping = false;
+    machine.started_at = now();
     Life& life = *machine.life;
     const std::uint64_t number = ++machine.lives;
     x_fabric.attach(name, &life.network);
@@ -146,8 +153,12 @@ void World::program_ended(const std::string& name, std::uint64_t life, const std
 
 bool World::may_end(const Machine& machine, const std::string& why) const {
     const SimDisk& disk = *machine.disk;
-    const bool is_sick =
+    bool is_sick =
         disk.is_sick() || (disk.failed_at() > Instant{} && now() - disk.failed_at() < kSickFor);
+    if (machine.options.accidents != nullptr) {
+        // No accident is a reason, but a hanging disk can delay the end after a failed call.
+        is_sick = disk.broken_at() > Instant{} && disk.broken_at() >= machine.started_at;
+    }
     return machine.stopping || is_sick || machine.options.may_end(why);
 }
 
@@ -267,7 +278,9 @@ void World::disk_failed(const std::string& name, DiskFault kind, const std::stri
     }
     x_events.after(kEndsWithin, [this, name, path, life = failed.lives] {
         const Machine& machine = x_machines.at(name);
-        if (machine.life != nullptr && machine.lives == life && !machine.life->loop.paused()) {
+        const bool has_hung = machine.disk->stopped_until() + kEndsWithin > now();
+        if (machine.life != nullptr && machine.lives == life && !machine.life->loop.paused() &&
+            !has_hung) {
             violation(fmt::format("{} goes on after a failed sync of {}", name, path));
         }
     });

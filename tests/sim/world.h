@@ -17,6 +17,8 @@
 
 namespace millrace::sim {
 
+class Accidents;
+
 // What a machine runs. It is destroyed at a crash: then its files answer errors, and nothing it does reaches anybody.
 class Program {
  public:
@@ -39,6 +41,8 @@ struct MachineOptions {
     bool has_spare_disk = false;
     // A start blocks the loop, as recovery does, for up to so much; what is due meanwhile runs when it is over.
     Duration start_max{};
+    // Those of its cluster, for a broker in a world with accidents. A full disk may not end it.
+    Accidents* accidents = nullptr;
 };
 
 // runtime outlives the program; ended is to be called at most once, from a turn.
@@ -47,7 +51,7 @@ using MakeProgram = std::function<std::unique_ptr<Program>(const runtime::Runtim
 
 class World {
  public:
-    explicit World(std::uint64_t seed);
+    explicit World(std::uint64_t seed, std::vector<std::string> accidents = {});
     ~World();
     World(const World&) = delete;
     World& operator=(const World&) = delete;
@@ -60,6 +64,7 @@ class World {
     void start(const std::string& name);
     // Nothing happens to a machine that is down already, except that it loses its power.
     void crash(const std::string& name, CrashKind kind);
+    bool has_machine(const std::string& name) const;
     bool running(const std::string& name) const;
     // The longest time that the machine has served without a break since then.
     Duration longest_service(const std::string& name, Instant since) const;
@@ -100,6 +105,8 @@ class World {
     std::size_t power_losses(const std::string& name) const;
     Random& random() { return x_random; }
     Situations& situations() { return x_situations; }
+    // The names of those that every schedule of faults draws from.
+    const std::vector<std::string>& accidents() const { return x_accidents; }
     Trace& trace() { return x_trace; }
     std::uint64_t trace_hash() const { return x_trace.hash(); }
     void note(const std::string& machine, std::string_view kind, std::string_view text) {
@@ -115,6 +122,7 @@ class World {
         MakeProgram make;
         MachineOptions options;
         bool stopping = false;
+        Instant started_at{};
         std::unique_ptr<SimDisk> disk;
         Duration sync_extra{};
         std::int64_t wall_offset_millis = 0;
@@ -135,6 +143,7 @@ class World {
     bool may_end(const Machine& machine, const std::string& why) const;
     void disk_failed(const std::string& name, DiskFault kind, const std::string& path);
 
+    std::vector<std::string> x_accidents;
     Trace x_trace;
     Situations x_situations;
     EventQueue x_events;

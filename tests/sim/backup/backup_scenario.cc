@@ -50,9 +50,8 @@ std::vector<std::string> scenario_names() {
 
 Outcome run_backups(const ScenarioOptions& options) {
     const Variant& variant = *std::ranges::find(kVariants, options.backup, &Variant::name);
-    BucketWorld shared(options.seed);
+    BucketWorld shared(options);
     World& world = shared.world;
-    world.trace().set_verbose(options.verbose);
     shared.start_store(tier::draw_from(world.random(), {7UL, 1'000UL}));
     Restores restores(shared);
     const auto brokers = tier::draw_from<std::int16_t>(world.random(), {1, 2, 3, 3, 3});

@@ -32,7 +32,7 @@ class LinkScenario {
  public:
     explicit LinkScenario(const ScenarioOptions& options)
         : x_variant(*std::ranges::find(kVariants, options.link, &Variant::name)),
-          x_world(options.seed),
+          x_world(options.seed, options.accidents),
           x_sites(x_world, x_variant.source_brokers_least) {
         x_world.trace().set_verbose(options.verbose);
     }

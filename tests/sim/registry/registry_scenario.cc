@@ -197,7 +197,7 @@ Status run_stages(link::LinkedSites& sites, IdHistory& ids, Registry& source, Re
 }  // namespace
 
 Outcome run_registries(const ScenarioOptions& options) {
-    World world(options.seed);
+    World world(options.seed, options.accidents);
     world.trace().set_verbose(options.verbose);
     link::LinkedSites sites(world, 1);
     IdHistory ids;

@@ -7,6 +7,7 @@
 #include "tests/sim/bucket/bucket_server.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/link/site.h"
+#include "tests/sim/scenario.h"
 
 namespace millrace::sim::tier {
 
@@ -17,7 +18,9 @@ T draw_from(Random& random, std::initializer_list<T> values) {
 
 class BucketWorld {
  public:
-    explicit BucketWorld(std::uint64_t seed) : world(seed) {}
+    explicit BucketWorld(const ScenarioOptions& options) : world(options.seed, options.accidents) {
+        world.trace().set_verbose(options.verbose);
+    }
 
     void start_store(std::size_t page_size);
 

@@ -46,7 +46,7 @@ class TierScenario {
  public:
     explicit TierScenario(const ScenarioOptions& options)
         : x_variant(*std::ranges::find(kVariants, options.tier, &Variant::name)),
-          x_cluster(options.seed, x_variant.shape, options.verbose) {}
+          x_cluster(options, x_variant.shape) {}
 
     Outcome run() {
         World& world = x_cluster.world;

@@ -9,13 +9,12 @@
 
 namespace millrace::sim::tier {
 
-TieredCluster::TieredCluster(std::uint64_t seed, Shape shape, bool is_verbose)
-    : BucketWorld(seed),
+TieredCluster::TieredCluster(const ScenarioOptions& options, Shape shape)
+    : BucketWorld(options),
       x_shape(shape),
       x_delete_delay(shape.has_long_delay ? 30s : draw_from(world.random(), {100ms, 1'000ms})),
       x_local_bytes(draw_from(world.random(), {1, 400, 1'500})),
       x_works_before_pages(1 + world.random().below(2)) {
-    world.trace().set_verbose(is_verbose);
     start_store(shape.has_pages ? 100 : draw_from(world.random(), {7UL, 1'000UL}));
     site.replica_checks().observe_turns(
         [this](const std::string& machine, auto& node) { history.look(machine, node); });

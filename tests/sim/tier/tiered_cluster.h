@@ -23,7 +23,7 @@ struct Shape {
 
 class TieredCluster : public BucketWorld {
  public:
-    TieredCluster(std::uint64_t seed, Shape shape, bool is_verbose);
+    TieredCluster(const ScenarioOptions& options, Shape shape);
 
     // Lets the clients work for a while.
     Status work(std::int64_t least_millis, std::int64_t most_millis);
