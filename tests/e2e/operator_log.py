@@ -17,6 +17,9 @@ EXPLAINED = {
     "teams/withdraw": ["in namespace checkout because it is being terminated"],
     "restore/namespace-deleted": ["in namespace lost because it is being terminated"],
     "gitops/default-status": ["topic/gitops/bad: Invalid value soon"],
+    # `helm uninstall` removes the operator's Role while its pod still runs. An installed operator without this right would fail every step.
+    **{step: ["millrace/millrace-operator could not be .*leases.coordination.k8s.io .* is forbidden"]
+       for step in ("end/uninstall", "one-release/kafka", "previous-release/replace-operator")},
 }
 ENTRY = re.compile(r'\{"time":"[^"]*","level":"(\w+)".*')
 
