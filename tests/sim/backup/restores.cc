@@ -75,9 +75,15 @@ Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
     if (has_faults) {
         target.plan_faults(1'500ms);
     }
-    RestoreStatus status = TRY(await_restore(target, id, has_faults));
-    if (has_faults) {
-        TRY(target.heal());
+    Result<RestoreStatus> status = await_restore(target, id, has_faults);
+    // One of the faults fills a disk. The same order has to succeed when there is room again.
+    const bool is_refused = !status && status.error().message.contains("bytes of disk space");
+    if (!has_faults || (!status && !is_refused)) {
+        return status;
+    }
+    TRY(target.heal());
+    if (is_refused) {
+        return await_restore(target, TRY(target.insist(order)).restore_id, false);
     }
     return status;
 }
