@@ -11,6 +11,7 @@ import contextlib
 import os
 import pathlib
 import random
+import re
 import shutil
 import socket
 import struct
@@ -22,6 +23,7 @@ import threading
 from harness.free_port import free_port
 from harness.paths import SUPPORT
 from harness.trio import write_script
+from harness.waiting import eventually
 from harness.zk_client import (ADD_WATCH, ALL_CHILDREN, AUTH, CHECK, CHECK_WATCHES, CHILDREN, CHILDREN2, CLOSE, CREATE, CREATE2,
                                CREATE_CONTAINER, CREATE_TTL, DELETE, EPHEMERALS, EXISTS, GET, GET_ACL, MULTI, MULTI_READ, OPEN, RECONFIG,
                                REMOVE_WATCHES, SET, SET_ACL, SET_WATCHES, SET_WATCHES2, SYNC, WHO_AM_I, Client, acl, connect, create, multi,
@@ -137,16 +139,24 @@ class Stream(Client):
         return [*frames, (None, b"closed")]
 
 
+def applied_zxid(port):
+    with socket.create_connection(("127.0.0.1", port), 15) as probe:
+        probe.sendall(b"srvr")
+        return re.search(rb"Zxid: (\S+)", b"".join(iter(lambda: probe.recv(4096), b"")))[1]
+
+
 class Pair:
     def __init__(self, java, ours):
         self.clients = [Stream(java), Stream(ours)]
         self.asked = self.differing = 0
+        self.awaited_ports = []  # These members must have applied the same changes before each request.
 
     def __call__(self, op, body, xid=None):
         self.together([(op, body, xid)])
 
     def together(self, requests, sorts=False):
         """All are under way at once. sorts: what is told beside the answers may come in any order."""
+        eventually(lambda: len(set(map(applied_zxid, self.awaited_ports))) <= 1, what="the members agree")
         self.asked += len(requests)
         answers = [[masked(op, frame) for op, frame in client.frames(requests)] for client in self.clients]
         if sorts or requests[0][0] == CLOSE:
@@ -534,9 +544,13 @@ def main():
                 processes.append(process)
                 ports.append(port)
             ask = Pair(*ports)
-            for part in (paths, modes, access, multis, malformed, watches, sessions, quotas):
+            for part in (paths, modes, access, multis, malformed, watches, sessions):
                 if alone or part is not malformed:  # Java's followers leave these without an answer
                     part(ask)
+            # Java's leader checks quotas against its own tree, which can be behind that of the follower that has answered.
+            ask.awaited_ports = [int(re.findall(r"clientPort=(\d+)", file.read_text())[-1]) for file in folder.glob("java/data.trio/*.cfg")]
+            quotas(ask)
+            ask.awaited_ports = []
             drawn(ask, random.Random(seed), count, alone)
             unknown(ask)
     finally:
