@@ -42,6 +42,7 @@ AUTHORIZER = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "
 FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1",
             "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"]
 LINKS = ["password.encoder.secret=stored-formats"]
+SCRUB = ["millrace.log.scrub.interval.ms=10000"]
 GROUP_RESOURCE = 32
 SCHEMAS = {"AVRO": '"string"', "JSON": '{"type":"string"}', "PROTOBUF": 'syntax = "proto3";\n\nmessage Note {\n  string text = 1;\n}\n'}
 
@@ -58,7 +59,8 @@ class Servers:
                                   ["tickTime=250", "snapCount=100", "preAllocSize=64"])
         self.broker = Broker([binaries / "millrace-broker"], root / "broker", self.coordinator.address, 0,
                              [*BROKER_SETTINGS, *settings] + (AUTHORIZER if number >= 2 else []) + (USE_JOURNAL if number >= 3 else []) +
-                             (LINKS if number >= 6 else []) + ([*TIERING, *self.bucket.properties()] if number >= 7 else []))
+                             (LINKS if number >= 6 else []) + ([*TIERING, *self.bucket.properties()] if number >= 7 else []) +
+                             (SCRUB if number >= 10 else []))
 
     def __enter__(self):
         with contextlib.ExitStack() as undo:
@@ -398,11 +400,19 @@ def record(binaries, number, scratch, target):
                 archive.add(servers.root / name, f"{state}/{name}", filter=without_owner)
 
 
+def segment_lists(root):
+    """When the lists of one topic were written. A broker replaces a list that it cannot read."""
+    return {path: path.stat().st_mtime_ns for path in root.glob("broker/data/plain-*/millrace-segments")}
+
+
 def check(checks, binaries, number, root):
     what = f"format {number}, {root.name}"
     expected = json.loads((root / "expected.json").read_text())
+    lists = segment_lists(root)
     with Servers(binaries, root, number, FEATURES) as servers:
         found = read_all(servers)
+        if number >= 10:
+            checks.check(f"{what}: the lists of segments are accepted as they are", lists and segment_lists(root) == lists, lists)
         for key in sorted(expected.keys() | found.keys()):
             checks.equal(f"{what}: {key}", found.get(key), expected.get(key))
         if number >= 4:
@@ -417,6 +427,7 @@ def check(checks, binaries, number, root):
             check_format_9(checks, what, servers)
         log = servers.broker.log_text(1 << 30)
         checks.check(f"{what}: the broker reads its history and sees no restore", "history" not in log and "restored to" not in log, log)
+        checks.check(f"{what}: the broker finds no damage", "is damaged" not in log, log)
         servers.produce("plain", range(10), "-X", "enable.idempotence=true")
         checks.equal(f"{what}: new records follow", len(servers.records("plain")), len(expected["records of plain"]) + 10)
         with servers.zookeeper() as tree:
