@@ -112,6 +112,18 @@ endforeach()
 millrace_short_world(registry 1 --registry 5)
 add_test(NAME sim/registry_long COMMAND sim_test --registry 20 --first 1001 --seeds 50)
 set_tests_properties(sim/registry_long PROPERTIES TIMEOUT 3600)
+# People's accidents. Each of these ten worlds gets 50 new seeds in make proof.
+set(replicated --brokers 3 --replicas 3)
+millrace_short_world(accidents 1 ${replicated} --accidents all)
+millrace_short_world(accidents_removals 2 ${replicated} --accidents removed-segment,removed-directory)
+millrace_short_world(accidents_full_disk 1 ${replicated} --accidents full-disk)
+millrace_short_world(accidents_old_volume_check 2 ${replicated} --accidents old-volume)
+millrace_short_world(accidents_bad_files_check 2 ${replicated} --accidents unreadable-segment,unreadable-file,removed-file)
+millrace_short_world(accidents_hanging_disk_check 1 ${replicated} --accidents hanging-disk)
+millrace_short_world(accidents_one_broker_check 2 --brokers 1 --accidents full-disk,hanging-disk)
+millrace_short_world(accidents_transactions_check 2 ${replicated} --transactions --accidents all)
+millrace_short_world(accidents_retention_check 1 --storage retention --replicas 3 --accidents all)
+millrace_short_world(accidents_tier_check 2 --tier leaders --accidents all)
 # In this seed the former leader returns after retention has deleted the records that were set aside.
 add_test(NAME sim/tier_expired_lineage COMMAND sim_test --tier unclean-election --seed 13)
 # In this seed a leader uploads what its predecessor had deleted, and the predecessor returns.
