@@ -147,7 +147,7 @@ millrace_situation(retention_before_rename start-before-rename 1 1 --storage ret
 millrace_situation(retention_and_truncation expired-truncation 30 1 --storage retention)
 millrace_situation(missing_files_crash crash-while-down 1 1 --storage missing-files)
 millrace_situation(request_after_expiry request-after-expiry 11 10 --brokers 0)
-millrace_situation(rollback_running lower-broker-epoch 37 1 --storage rollback --consumer-groups)
+millrace_situation(rollback_running lower-broker-epoch 96 1 --storage rollback --consumer-groups)
 add_test(NAME sim/late_requests_negative_control COMMAND sim_test --transactions --late-requests --expect-torn --seeds 10)
 foreach(world transactions-v2 consumer-groups queues)
   string(REPLACE "-" "_" name ${world})
