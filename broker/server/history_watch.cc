@@ -141,7 +141,7 @@ void HistoryWatch::finish(std::function<void()> then) {
 }
 
 std::function<void()> HistoryWatch::at_the_latest(Duration wait, std::function<void()> then) {
-    const auto once = [open = std::make_shared<std::function<void()>>(std::move(then))] {
+    auto once = [open = std::make_shared<std::function<void()>>(std::move(then))] {
         if (const auto due = std::exchange(*open, nullptr)) {
             due();
         }

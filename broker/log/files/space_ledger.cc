@@ -75,7 +75,8 @@ Status SpaceLedger::check_locked(SpaceUse use, std::int64_t bytes, std::int64_t 
 }
 
 void SpaceLedger::charge(std::uint64_t bytes) {
-    if ((x_charged += static_cast<std::int64_t>(bytes)) > x_measure_at) {
+    const std::int64_t charged = x_charged += static_cast<std::int64_t>(bytes);
+    if (charged > x_measure_at) {
         want_measurement();
     }
 }
