@@ -3,13 +3,13 @@ set(MILLRACE_OPTIMISATION millrace_without_unwinding)
 # Lowest layer first.
 add_subdirectory(journal)
 add_subdirectory(log)
-add_subdirectory(bucket)
-add_subdirectory(archive)
+add_subdirectory(tier/format)
+add_subdirectory(backup/format)
 add_subdirectory(replica)
-add_subdirectory(mirror)
+add_subdirectory(link/partition)
 add_subdirectory(group)
 add_subdirectory(txn)
-add_subdirectory(share_state)
+add_subdirectory(queue/state)
 add_subdirectory(queue)
 add_subdirectory(quota)
 add_subdirectory(acl)
@@ -30,6 +30,6 @@ millrace_binary(millrace-broker
   LINK lib_base lib_java lib_runtime lib_tls lib_kafka broker_settings broker_api broker_network broker_cluster
     broker_server broker_admin
   PRIVATE_LINK CLI11::CLI11
-  FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_replica broker_mirror
-    broker_group broker_txn broker_share_state broker_queue broker_quota broker_acl broker_metadata broker_controller broker_drivers broker_api
+  FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_replica broker_link_partition
+    broker_group broker_txn broker_queue_state broker_queue broker_quota broker_acl broker_metadata broker_controller broker_drivers broker_api
     broker_network)

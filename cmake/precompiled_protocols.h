@@ -15,10 +15,10 @@
 #include "lib/base/config.h"
 #include "lib/base/text.h"
 #include "lib/http/http.h"
+#include "lib/jobs/job.h"
 #include "lib/kafka/client/cluster_client.h"
 #include "lib/kafka/group_records.h"
 #include "lib/kafka/record.h"
-#include "lib/runtime/job.h"
 #include "lib/tls/settings.h"
 #include "lib/zk/client.h"
 #endif

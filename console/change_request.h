@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "console/call.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/settings.h"
 
 namespace millrace::console {

@@ -6,7 +6,7 @@
 
 #include "console/change_request.h"
 #include "console/deletion.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/operator_view.h"
 #include "console/sampler.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/lag.h"
 #include "console/settings.h"
 #include "lib/base/java_values.h"

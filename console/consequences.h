@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "console/cluster_state.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/settings.h"
 
 namespace millrace::console {

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "console/cluster_state.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 
 namespace millrace::console {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "console/cluster_state.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/settings_probe.h"
 #include "lib/runtime/life.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "console/call.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 
 namespace millrace::console {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "console/cluster_state.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 
 namespace millrace::console {
 

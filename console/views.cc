@@ -9,7 +9,7 @@
 
 #include "console/backup_views.h"
 #include "console/group_views.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/lag.h"
 #include "console/link_views.h"
 #include "console/wording.h"

@@ -4,7 +4,7 @@
 
 #include "broker/admin/tier_metrics.h"
 #include "broker/settings/cordon.h"
-#include "broker/tier/tier_service.h"
+#include "broker/tier/service/tier_service.h"
 #include "lib/runtime/version.h"
 
 namespace millrace::broker::server {

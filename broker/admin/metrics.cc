@@ -8,7 +8,7 @@
 #include "broker/admin/link_metrics.h"
 #include "broker/admin/service_metrics.h"
 #include "broker/api/call/links.h"
-#include "broker/tier/tier_service.h"
+#include "broker/tier/service/tier_service.h"
 #include "lib/runtime/process_figures.h"
 
 namespace millrace::broker::server {

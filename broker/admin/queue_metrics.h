@@ -1,7 +1,7 @@
 // The metrics of the queues that this broker leads, and of its share sessions.
 #pragma once
 
-#include "broker/queue/queues.h"
+#include "broker/queue/delivery/queues.h"
 #include "lib/metrics/metric_text.h"
 
 namespace millrace::broker::server {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/tier/statistics.h"
+#include "broker/tier/service/statistics.h"
 #include "lib/metrics/metric_text.h"
 
 namespace millrace::broker::server {

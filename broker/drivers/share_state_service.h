@@ -8,8 +8,8 @@
 
 #include "broker/drivers/coordinator_logs.h"
 #include "broker/metadata/metadata_cache.h"
+#include "broker/queue/state/coordinator.h"
 #include "broker/settings/broker_settings.h"
-#include "broker/share_state/coordinator.h"
 #include "lib/kafka/features.h"
 
 namespace millrace::broker::api {

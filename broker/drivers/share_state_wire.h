@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "broker/share_state/state.h"
+#include "broker/queue/state/state.h"
 #include "lib/kafka/client/client.h"
 
 namespace millrace::broker::api {

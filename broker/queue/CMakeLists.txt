@@ -1,2 +1,3 @@
 millrace_module(
-  LINK lib_base lib_runtime lib_kafka broker_log broker_replica broker_group broker_share_state)
+  LAYERS delivery
+  LINK lib_base lib_runtime lib_kafka broker_log broker_replica broker_group broker_queue_state)

@@ -17,7 +17,7 @@
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
-#include "broker/queue/queues.h"
+#include "broker/queue/delivery/queues.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"
 #include "broker/server/history_watch.h"

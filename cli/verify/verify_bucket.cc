@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "broker/bucket/lineage.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/tier_mark.h"
+#include "broker/tier/format/lineage.h"
 #include "cli/bucket/bucket_options.h"
 #include "cli/verify/verify_object.h"
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "broker/bucket/layout.h"
+#include "broker/tier/format/layout.h"
 #include "cli/frame/event_runner.h"
 #include "cli/verify/verify_partition.h"
 #include "lib/object_store/configuration.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "broker/bucket/segment_index.h"
 #include "broker/log/format/producer_state.h"
+#include "broker/tier/format/segment_index.h"
 
 namespace millrace::cli {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "broker/bucket/manifest.h"
+#include "broker/tier/format/manifest.h"
+#include "lib/jobs/job.h"
 #include "lib/object_store/store.h"
-#include "lib/runtime/job.h"
 
 namespace millrace::cli {
 

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "console/admin/transaction_views.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/sampler.h"
 #include "lib/runtime/life.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "console/call.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/schemas/schema_source.h"
 
 namespace millrace::console {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "console/call.h"
-#include "console/kafka_link.h"
+#include "console/kafka_client.h"
 #include "console/records/field_filter.h"
 #include "console/records/record_forms.h"
 #include "console/records/transaction_marks.h"

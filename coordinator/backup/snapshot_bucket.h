@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "coordinator/backup/catalog.h"
+#include "lib/jobs/job.h"
 #include "lib/object_store/store.h"
 #include "lib/runtime/file_closer.h"
-#include "lib/runtime/job.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 

@@ -5,7 +5,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "lib/kafka/client/link_admin.h"
+#include "lib/kafka/admin/link_admin.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/topics.h"

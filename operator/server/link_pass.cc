@@ -1,7 +1,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"
-#include "lib/kafka/client/link_admin.h"
+#include "lib/kafka/admin/link_admin.h"
 #include "operator/clients/link_settings.h"
 #include "operator/pki/encoder_secret.h"
 #include "operator/reconcile/model/conditions.h"

@@ -6,7 +6,7 @@
 #include "operator/api/cluster_link.h"
 #include "operator/clients/config_check.h"
 #include "operator/clients/ensemble_link.h"
-#include "operator/clients/registry_link.h"
+#include "operator/clients/registry_client.h"
 #include "operator/clients/topic_link.h"
 #include "operator/clients/topic_watches.h"
 #include "operator/pki/context.h"

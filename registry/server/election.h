@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
+#include "lib/jobs/signal.h"
 #include "lib/kafka/groups.h"
 #include "registry/server/options.h"
-#include "registry/server/signal.h"
 
 namespace millrace::registry {
 

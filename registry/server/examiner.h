@@ -1,9 +1,9 @@
 // Parses and compares schemas on worker threads.
 #pragma once
 
+#include "lib/jobs/signal.h"
 #include "lib/runtime/worker_threads.h"
 #include "registry/api/examination.h"
-#include "registry/server/signal.h"
 
 namespace millrace::registry {
 

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "lib/http/http.h"
+#include "lib/jobs/signal.h"
 #include "lib/object_store/connection_pool.h"
 #include "registry/api/reply.h"
-#include "registry/server/signal.h"
 
 namespace millrace::registry {
 

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
+#include "lib/jobs/job.h"
 #include "lib/kafka/client/cluster_client.h"
-#include "lib/runtime/job.h"
 
 namespace millrace::registry {
 

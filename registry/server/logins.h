@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
+#include "lib/jobs/signal.h"
 #include "registry/api/rights.h"
 #include "registry/server/options.h"
-#include "registry/server/signal.h"
 
 namespace millrace::registry {
 

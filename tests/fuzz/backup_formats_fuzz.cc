@@ -1,7 +1,7 @@
 // What is read of a backup. The first byte chooses: a cut, the index of a pack, a name, or a znode.
 // The first two need no valid checksum, which the search would never find.
-#include "broker/archive/image_rules.h"
-#include "broker/archive/pack.h"
+#include "broker/backup/format/image_rules.h"
+#include "broker/backup/format/pack.h"
 #include "lib/base/check.h"
 #include "lib/kafka/versioned.h"
 #include "tests/fuzz/fuzz_input.h"

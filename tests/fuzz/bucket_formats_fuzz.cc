@@ -1,11 +1,11 @@
 // What a broker reads of tiered storage. The first byte chooses: a manifest, a page, an index, a
 // head, a key or the mark of a log. The first three get a valid envelope, so that the search gets
 // past its checksum.
-#include "broker/bucket/envelope.h"
-#include "broker/bucket/head.h"
-#include "broker/bucket/lineage.h"
-#include "broker/bucket/segment_index.h"
 #include "broker/log/format/tier_mark.h"
+#include "broker/tier/format/envelope.h"
+#include "broker/tier/format/head.h"
+#include "broker/tier/format/lineage.h"
+#include "broker/tier/format/segment_index.h"
 #include "lib/base/check.h"
 #include "tests/fuzz/fuzz_input.h"
 

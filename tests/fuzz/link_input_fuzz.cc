@@ -1,7 +1,7 @@
 // What a link reads. The first byte chooses: a mirror record, the links, what a link has made, or
 // the records of the source's answers.
-#include "broker/link/link_record.h"
-#include "broker/mirror/copy.h"
+#include "broker/link/model/link_record.h"
+#include "broker/link/partition/copy.h"
 #include "lib/base/check.h"
 #include "tests/fuzz/fuzz_input.h"
 

@@ -2,7 +2,7 @@
 // __share_group_state (pieces: key, then value), the records of one share group (a byte for the type,
 // then the pieces member id and value), a key of FindCoordinator, a regular expression.
 #include "broker/group/share_group.h"
-#include "broker/share_state/coordinator.h"
+#include "broker/queue/state/coordinator.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/java/re2_pattern.h"

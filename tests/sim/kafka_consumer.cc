@@ -8,7 +8,7 @@
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topics.h"
-#include "tests/sim/abort_filter.h"
+#include "tests/sim/checks/abort_filter.h"
 #include "tests/sim/kafka_workload.h"
 
 namespace millrace::sim {

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "lib/kafka/client/cluster_client.h"
+#include "tests/sim/checks/ownership_history.h"
+#include "tests/sim/checks/queue_history.h"
 #include "tests/sim/group_history.h"
 #include "tests/sim/kafka_history.h"
-#include "tests/sim/ownership_history.h"
-#include "tests/sim/queue_history.h"
 #include "tests/sim/transaction_history.h"
 #include "tests/sim/world.h"
 

@@ -15,7 +15,7 @@
 #include "tests/sim/registry/registry_scenario.h"
 #include "tests/sim/regressions.h"
 #include "tests/sim/scenario.h"
-#include "tests/sim/storage_scenarios.h"
+#include "tests/sim/scenarios/storage_scenarios.h"
 #include "tests/sim/tier/tier_scenario.h"
 
 namespace millrace::sim {

@@ -9,8 +9,8 @@
 
 #include "broker/server/node.h"
 #include "tests/sim/accidents/accidents.h"
-#include "tests/sim/removal_checks.h"
-#include "tests/sim/tiered_starts.h"
+#include "tests/sim/checks/removal_checks.h"
+#include "tests/sim/checks/tiered_starts.h"
 #include "tests/sim/world.h"
 
 namespace millrace::sim {

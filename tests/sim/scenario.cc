@@ -8,8 +8,8 @@
 #include "tests/sim/ensemble_checks.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kafka_workload.h"
+#include "tests/sim/scenarios/storage_scenarios.h"
 #include "tests/sim/servers.h"
-#include "tests/sim/storage_scenarios.h"
 #include "tests/sim/world.h"
 #include "tests/sim/zk_workload.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/situations.h"
+#include "tests/sim/scenarios/situations.h"
 
 namespace millrace::sim {
 

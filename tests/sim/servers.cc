@@ -11,7 +11,7 @@
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "tests/sim/broker_checks.h"
-#include "tests/sim/queue_history.h"
+#include "tests/sim/checks/queue_history.h"
 
 namespace millrace::sim {
 

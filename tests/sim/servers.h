@@ -3,8 +3,8 @@
 
 #include "coordinator/database/options.h"
 #include "lib/base/config.h"
+#include "tests/sim/checks/journal_checks.h"
 #include "tests/sim/ensemble_checks.h"
-#include "tests/sim/journal_checks.h"
 #include "tests/sim/replica_checks.h"
 #include "tests/sim/world.h"
 

@@ -13,8 +13,8 @@
 
 #include "lib/runtime/network.h"
 #include "tests/sim/event_queue.h"
+#include "tests/sim/scenarios/situations.h"
 #include "tests/sim/sim_loop.h"
-#include "tests/sim/situations.h"
 #include "tests/sim/trace.h"
 
 namespace millrace::sim {

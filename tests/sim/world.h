@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "lib/runtime/runtime.h"
+#include "tests/sim/scenarios/situations.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_disk_pool.h"
 #include "tests/sim/sim_network.h"
-#include "tests/sim/situations.h"
 #include "tests/sim/trace.h"
 
 namespace millrace::sim {

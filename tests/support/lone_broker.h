@@ -12,7 +12,7 @@
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
-#include "broker/queue/queues.h"
+#include "broker/queue/delivery/queues.h"
 #include "broker/replica/replication.h"
 #include "lib/base/check.h"
 #include "tests/support/agreeable_cluster.h"

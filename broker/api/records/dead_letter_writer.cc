@@ -6,7 +6,7 @@
 
 #include "broker/api/records/empty_stretches.h"
 #include "broker/metadata/zk_paths.h"
-#include "broker/queue/queues.h"
+#include "broker/queue/delivery/queues.h"
 #include "lib/base/limited_log.h"
 #include "lib/kafka/produce_fetch.h"
 

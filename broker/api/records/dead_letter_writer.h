@@ -10,7 +10,7 @@
 #include "broker/api/call/services.h"
 #include "broker/drivers/broker_clients.h"
 #include "broker/log/partition/record_reader.h"
-#include "broker/queue/dead_letters.h"
+#include "broker/queue/delivery/dead_letters.h"
 
 namespace millrace::broker::api {
 

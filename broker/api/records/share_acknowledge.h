@@ -10,7 +10,7 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
-#include "broker/queue/queues.h"
+#include "broker/queue/delivery/queues.h"
 
 namespace millrace::broker::api {
 

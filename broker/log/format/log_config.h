@@ -19,7 +19,7 @@ using kafka::TopicPartition;
 
 enum class TimestampType : std::int8_t { create_time = 0, log_append_time = 1 };
 
-// What a link makes of a topic (broker/mirror). The batches of a mirror have the source's epochs.
+// What a link makes of a topic (broker/link/partition). The batches of a mirror have the source's epochs.
 enum class MirrorRole : std::int8_t {
     none,
     read_only,

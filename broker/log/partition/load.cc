@@ -2,13 +2,13 @@
 
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
-#include "broker/log/partition/cut.h"
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/log_retention.h"
 #include "broker/log/partition/lost_files.h"
 #include "broker/log/partition/recovery.h"
 #include "broker/log/partition/replay.h"
 #include "broker/log/partition/stray.h"
+#include "broker/log/partition/truncation.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "broker/log/partition/cut.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/look_up.h"
+#include "broker/log/partition/truncation.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 

@@ -5,9 +5,9 @@
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/epoch_check.h"
 #include "broker/log/format/file_names.h"
-#include "broker/log/partition/cut.h"
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/stray.h"
+#include "broker/log/partition/truncation.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
 

@@ -16,9 +16,9 @@
 #include <optional>
 
 #include "broker/log/format/damage.h"
-#include "broker/log/partition/cut.h"
 #include "broker/log/partition/segment_rewrite.h"
 #include "broker/log/partition/state_rebuild.h"
+#include "broker/log/partition/truncation.h"
 
 namespace millrace::broker::log {
 

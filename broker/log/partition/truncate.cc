@@ -1,9 +1,9 @@
 // Taking records away: segments of any part of the log, its end, or all.
 #include "broker/log/files/remover.h"
 #include "broker/log/format/file_names.h"
-#include "broker/log/partition/cut.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/lost_files.h"
+#include "broker/log/partition/truncation.h"
 
 namespace millrace::broker::log {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/archive/commands.h"
+#include "broker/backup/format/commands.h"
 #include "cli/bucket/bucket_options.h"
 #include "lib/kafka/features.h"
 #include "lib/runtime/posix/posix_file_system.h"

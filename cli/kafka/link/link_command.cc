@@ -15,7 +15,7 @@
 #include "cli/kafka/link/source_config.h"
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
-#include "lib/kafka/client/link_admin.h"
+#include "lib/kafka/admin/link_admin.h"
 
 namespace millrace::cli {
 namespace {

@@ -9,8 +9,8 @@
 #include "broker/server/memory_files.h"
 #include "broker/server/node.h"
 #include "tests/sim/accidents/spare_copies.h"
+#include "tests/sim/scenarios/variants.h"
 #include "tests/sim/sim_inode.h"
-#include "tests/sim/variants.h"
 
 namespace millrace::sim {
 

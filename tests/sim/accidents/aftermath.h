@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "tests/sim/storage_scenarios.h"
+#include "tests/sim/scenarios/storage_scenarios.h"
 
 namespace millrace::sim {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "tests/sim/backup/stages.h"
-#include "tests/sim/variants.h"
+#include "tests/sim/scenarios/variants.h"
 
 namespace millrace::sim::backup {
 

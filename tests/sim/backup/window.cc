@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/bucket/layout.h"
+#include "broker/tier/format/layout.h"
 #include "tests/sim/tier/history.h"
 
 namespace millrace::sim::backup {

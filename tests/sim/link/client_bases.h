@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "tests/sim/kafka_caller.h"
+#include "tests/sim/clients/kafka_caller.h"
 #include "tests/sim/link/site.h"
 
 namespace millrace::sim::link {

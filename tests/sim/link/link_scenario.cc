@@ -6,7 +6,7 @@
 
 #include "tests/sim/link/accidents.h"
 #include "tests/sim/link/cut_over.h"
-#include "tests/sim/variants.h"
+#include "tests/sim/scenarios/variants.h"
 
 namespace millrace::sim::link {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "lib/kafka/record.h"
-#include "tests/sim/abort_filter.h"
+#include "tests/sim/checks/abort_filter.h"
 
 namespace millrace::sim::link {
 

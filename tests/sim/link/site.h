@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/journal_checks.h"
+#include "tests/sim/checks/journal_checks.h"
+#include "tests/sim/checks/removal_checks.h"
 #include "tests/sim/kafka_workload.h"
-#include "tests/sim/removal_checks.h"
 #include "tests/sim/replica_checks.h"
 #include "tests/sim/world.h"
 

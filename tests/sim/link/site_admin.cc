@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lib/kafka/client/link_admin.h"
+#include "lib/kafka/admin/link_admin.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/groups.h"
 #include "lib/kafka/record.h"

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "lib/jobs/signal.h"
 #include "lib/object_store/connection_pool.h"
 #include "registry/api/call.h"
-#include "registry/server/signal.h"
 
 namespace millrace::sim::schemas {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "broker/bucket/lineage.h"
+#include "broker/tier/format/lineage.h"
 
 namespace millrace::sim::tier {
 

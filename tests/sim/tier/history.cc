@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "broker/bucket/layout.h"
 #include "broker/log/partition/local_part.h"
 #include "broker/server/node.h"
+#include "broker/tier/format/layout.h"
 #include "lib/kafka/record.h"
 #include "tests/support/log_reader.h"
 

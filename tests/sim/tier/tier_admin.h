@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/bucket/head.h"
+#include "broker/tier/format/head.h"
 #include "lib/zk/client.h"
 #include "tests/sim/tier/caller.h"
 #include "tests/sim/tier/history.h"

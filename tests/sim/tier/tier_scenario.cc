@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "lib/kafka/record.h"
+#include "tests/sim/scenarios/variants.h"
 #include "tests/sim/tier/audit.h"
 #include "tests/sim/tier/stages.h"
-#include "tests/sim/variants.h"
 
 namespace millrace::sim::tier {
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "broker/bucket/manifest.h"
+#include "broker/tier/format/manifest.h"
 #include "tests/sim/servers.h"
 #include "tests/sim/sim_inode.h"
 

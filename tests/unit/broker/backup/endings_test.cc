@@ -1,10 +1,10 @@
-#include "broker/backup/endings.h"
+#include "broker/backup/restore/endings.h"
 
 #include <catch2/catch.hpp>
 
-#include "broker/backup/restore_plan.h"
+#include "broker/backup/restore/restore_plan.h"
+#include "broker/link/partition/mirror_record.h"
 #include "broker/metadata/history.h"
-#include "broker/mirror/mirror_record.h"
 #include "lib/kafka/record.h"
 
 namespace endings_test {

@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 
-#include "broker/link/grant_copy.h"
-#include "broker/link/mirror_settings.h"
+#include "broker/link/copy/grant_copy.h"
+#include "broker/link/model/mirror_settings.h"
 
 namespace millrace::broker::link::link_settings_test {
 namespace {

@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 
-#include "broker/link/drain_watch.h"
-#include "broker/link/topic_status.h"
+#include "broker/link/copy/drain_watch.h"
+#include "broker/link/model/topic_status.h"
 
 namespace millrace::broker::link::topic_steps_test {
 namespace {

@@ -1,5 +1,5 @@
 // Dead letters, made from what a log holds.
-#include "broker/queue/dead_letters.h"
+#include "broker/queue/delivery/dead_letters.h"
 
 #include <fmt/format.h>
 

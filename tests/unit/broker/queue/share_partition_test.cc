@@ -1,6 +1,6 @@
 // The share partition: cases from Kafka's behaviour, and random steps against a model that keeps
 // each record by itself.
-#include "broker/queue/share_partition.h"
+#include "broker/queue/delivery/share_partition.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,0 +1,85 @@
+#include "broker/backup/context/backup_context.h"
+
+#include <fmt/format.h>
+
+#include "lib/object_store/settings.h"
+#include "lib/sasl/sealing.h"
+
+namespace millrace::broker::backup {
+namespace {
+
+constexpr std::int32_t kLevelTimeoutMs = 10'000;
+
+}  // namespace
+
+std::optional<std::string> setting_of(const Config& config, std::string_view name) {
+    const auto found = config.values().find(name);
+    const bool is_given = found != config.values().end() && !found->second.text.empty();
+    return is_given ? std::optional(found->second.text) : std::nullopt;
+}
+
+Answer<> BackupContext::after(Duration time) const {
+    return Answer<>([&](const auto& done) { loop().run_after(time, [done] { done({}); }); });
+}
+
+Result<bucket::StoreAccess*> BackupContext::store() {
+    if (!x_store) {
+        const Config& config = services.config.in_force();
+        auto opened = object_store::open_store(
+            peers.runtime, [&config](std::string_view name) { return setting_of(config, name); });
+        x_store.emplace(peers.runtime.disk,
+                        TRY(with_context(fmt::format("broker {} has no bucket", services.broker_id),
+                                         std::move(opened))));
+    }
+    return &*x_store;
+}
+
+Result<archive::Backup> BackupContext::backup_of(const std::string& cluster_id) {
+    return archive::Backup(*TRY(store()), cluster_id);
+}
+
+Job<std::string> BackupContext::key_for(std::string cluster_id) {
+    if (settings().secret.empty()) {
+        co_return fail(Errc::invalid_argument,
+                       "the brokers need the millrace.backup.secret of the backup");
+    }
+    if (!x_keys.contains(cluster_id)) {
+        auto derived = CO_TRY(store())->compute<std::string>(
+            [secret = settings().secret, cluster_id]() -> Result<std::string> {
+                return sasl::derive_key(secret, cluster_id);
+            });
+        x_keys[cluster_id] = CO_TRY(co_await derived);
+    }
+    co_return x_keys[cluster_id];
+}
+
+Result<replica::Partition*> BackupContext::led(const kafka::Uuid& topic_id, std::int32_t index,
+                                               std::int32_t leader_epoch) const {
+    const std::string* topic = services.metadata.topic_name(topic_id);
+    replica::Partition* held = topic == nullptr ? nullptr : services.replicas.find(*topic, index);
+    if (held == nullptr || !held->leads() || held->leadership().leader_epoch != leader_epoch ||
+        held->log().topic_id() != topic_id || held->log().failed()) {
+        return fail(Errc::conflict,
+                    fmt::format("broker {} no longer leads it", services.broker_id));
+    }
+    return held;
+}
+
+Job<> BackupContext::raise_level(kafka::Feature feature, std::int16_t level) const {
+    if (services.features.levels().of(feature) >= level) {
+        co_return {};
+    }
+    const std::string name(kafka::info_of(feature).name);
+    kafka::UpdateFeaturesRequest request{.timeout_ms = kLevelTimeoutMs};
+    request.feature_updates.push_back({.feature = name, .max_version_level = level});
+    const Status raised = co_await Answer<>([&](const auto& done) {
+        services.cluster.update_features(request, [done](kafka::ErrorCode error, std::string why) {
+            why = why.empty() ? std::string(kafka::name_of(error)) : why;
+            done(error == kafka::ErrorCode::none ? Status() : fail(Errc::unsupported, why));
+        });
+    });
+    CO_TRY(with_context(name + " cannot be raised", raised));
+    co_return co_await after({});
+}
+
+}  // namespace millrace::broker::backup

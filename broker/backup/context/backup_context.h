@@ -1,0 +1,75 @@
+// What the parts of broker/backup share on one broker.
+#pragma once
+
+#include "broker/backup/format/backup.h"
+#include "broker/backup/service/backup_service.h"
+#include "lib/jobs/turns.h"
+#include "lib/runtime/life.h"
+
+namespace millrace::broker::backup {
+
+using archive::Shared;
+using runtime::Answer;
+using runtime::Job;
+
+// The kinds of BackupWork, with the bodies of the request and of the response.
+enum class Work : std::int8_t {
+    greet,
+    hold,     // HoldOrder
+    release,  // HoldOrder; it fails unless the hold has lasted
+    report,   // HoldOrder, PositionReport
+    upload,   // UploadOrders, UploadResults
+    copy,     // CopyOrders, CopyReport
+};
+
+template <class Message>
+Bytes body_of(const Message& message) {
+    wire::Writer out;
+    message.encode(out, 0);
+    return out.take();
+}
+
+template <class Message>
+Result<Message> message_in(BytesView body) {
+    wire::Reader in(body);
+    return Message::decode(in, 0);
+}
+
+class BackupContext {
+ public:
+    BackupContext(const api::Peers& own_peers, api::Services& own_services,
+                  const tier::TierService& own_tier, BackupHooks own_hooks)
+        : peers(own_peers), services(own_services), tier(own_tier), hooks(std::move(own_hooks)) {}
+
+    const api::Peers peers;
+    api::Services& services;
+    const tier::TierService& tier;
+    const BackupHooks hooks;
+    api::BackupFigures figures;
+
+    runtime::Loop& loop() const { return services.loop; }
+    const settings::BackupSettings& settings() const { return services.config.values().backup; }
+    std::int64_t now_ms() const { return loop().wall_now().millis; }
+    Answer<> after(Duration time) const;
+
+    // The store is opened at its first use. Errors of both: invalid_argument.
+    Result<bucket::StoreAccess*> store();
+    Result<archive::Backup> backup_of(const std::string& cluster_id);
+    // The key of a cluster's metadata, from this broker's secret. Errors: invalid_argument.
+    Job<std::string> key_for(std::string cluster_id);
+
+    // Valid until the job waits. Errors: conflict (this broker does not lead it in that epoch).
+    Result<replica::Partition*> led(const kafka::Uuid& topic_id, std::int32_t index,
+                                    std::int32_t leader_epoch) const;
+    // On the controller. A level that is as high already stays.
+    Job<> raise_level(kafka::Feature feature, std::int16_t level) const;
+
+ private:
+    std::optional<bucket::StoreAccess> x_store;
+    std::map<std::string, std::string> x_keys;
+};
+
+// Gives lib/object_store the settings of a broker.
+std::optional<std::string> setting_of(const Config& config, std::string_view name);
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,207 @@
+#include "broker/backup/format/backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/java_values.h"
+
+namespace millrace::broker::archive {
+namespace {
+
+constexpr std::string_view kMarkerMagic = "MILLBKUP";
+constexpr std::string_view kMetadataMagic = "MILLMETA";
+constexpr std::uint64_t kMarkerBytesMax = 64 << 10;
+
+Job<std::string> read_marker(bucket::StoreAccess& store, std::string key) {
+    const SharedBytes bytes = CO_TRY(co_await store.get(key, kMarkerBytesMax));
+    co_return CO_TRY(about_object(key, unwrap<kafka::BackupMarker>(kMarkerMagic, {}, bytes.view())))
+        .cluster_id;
+}
+
+}  // namespace
+
+bool is_damage(const Error& error) {
+    return error.code == Errc::not_found || error.code == Errc::malformed ||
+           error.code == Errc::too_large;
+}
+
+// The name of a damaged marker is the id too, unless that has unusual letters.
+Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store) {
+    std::vector<std::string> ids;
+    CO_TRY(co_await store.visit(std::string(kMarkersPrefix),
+                                [&](const auto& object) { ids.push_back(object.key); }));
+    for (std::string& id : ids) {
+        const auto read = co_await read_marker(store, id);
+        if (!read && !is_damage(read.error()) && read.error().code != Errc::unsupported) {
+            co_return fail(read.error());
+        }
+        id = read.value_or(std::string(last_part(id)));
+    }
+    std::ranges::sort(ids);
+    co_return ids;
+}
+
+Job<> Backup::mark() const {
+    const auto read = co_await read_marker(*x_store, x_keys.marker());
+    if (read || !is_damage(read.error())) {
+        co_return read ? Status() : fail(read.error());
+    }
+    const Bytes marker = wrap(kMarkerMagic, {}, kafka::BackupMarker{x_cluster_id});
+    co_return co_await x_store->put(x_keys.marker(), SharedBytes(marker));
+}
+
+Job<std::vector<std::string>> Backup::list_names(std::string prefix) const {
+    std::vector<std::string> names;
+    CO_TRY(co_await x_store->visit(
+        prefix, [&](const auto& object) { names.emplace_back(last_part(object.key)); }));
+    co_return names;
+}
+
+Job<std::vector<CutName>> Backup::list_cuts(std::string prefix) const {
+    std::vector<CutName> cuts;
+    CO_TRY(co_await x_store->visit(prefix, [&](const object_store::Object& object) {
+        const auto name = CutName::parse(last_part(object.key));
+        if (name && x_keys.cut(*name) == object.key) {
+            cuts.push_back(*name);
+        }
+    }));
+    std::ranges::sort(cuts);
+    co_return cuts;
+}
+
+Job<std::vector<CutName>> Backup::list_kept() const {
+    const auto marker = co_await read_marker(*x_store, x_keys.marker());
+    if (!marker && !is_damage(marker.error())) {
+        co_return fail(marker.error());
+    }
+    auto cuts = CO_TRY(co_await list_cuts(x_keys.cuts()));
+    const std::int64_t first = CO_TRY(co_await condemned_below());
+    std::erase_if(cuts, [first](const CutName& cut) { return cut.number < first; });
+    co_return cuts;
+}
+
+Job<Cut> Backup::load(CutName name) const {
+    const auto bodies = std::make_shared<std::vector<kafka::CutBody>>();
+    for (std::optional<CutName> next = name; next; next = CutName::parse(bodies->back().parent)) {
+        const std::string key = x_keys.cut(*next);
+        if (bodies->size() == kChainLengthMax) {
+            co_return about_object(key,
+                                   Result<Cut>(fail(Errc::malformed, "its chain is too long")));
+        }
+        const SharedBytes bytes = CO_TRY(co_await x_store->get(key, kCutBytesMax));
+        auto decoded = x_store->compute<kafka::CutBody>(
+            [bytes, own = *next] { return decode_cut(bytes.view(), own); });
+        bodies->push_back(CO_TRY(about_object(key, co_await decoded)));
+    }
+    auto applied = x_store->compute<Cut>([bodies]() -> Result<Cut> {
+        Cut cut;
+        for (; !bodies->empty(); bodies->pop_back()) {
+            TRY(apply_cut(cut, std::move(bodies->back())));
+        }
+        return cut;
+    });
+    co_return about_object(x_keys.cut(name), co_await applied);
+}
+
+Job<Cut> Backup::load_without_purged(CutName name) const {
+    Cut cut = CO_TRY(co_await load(name));
+    const auto purged = CO_TRY(co_await list_purged());
+    std::erase_if(cut.topics, [&](const auto& topic) { return purged.contains(topic.first); });
+    co_return cut;
+}
+
+Job<std::set<kafka::Uuid>> Backup::list_purged() const {
+    const auto names = CO_TRY(co_await list_names(x_keys.purged()));
+    std::set<kafka::Uuid> ids;
+    for (const std::string& name : names) {
+        if (const auto id = kafka::Uuid::parse(name)) {
+            ids.insert(*id);
+        }
+    }
+    co_return ids;
+}
+
+Job<Bytes> Backup::read_metadata(ObjectId id) const {
+    const std::string key = x_keys.metadata() + id.to_string();
+    const SharedBytes bytes = CO_TRY(co_await x_store->get(key, kCutBytesMax));
+    const BytesView sealed =
+        CO_TRY(about_object(key, bucket::open_envelope(bytes.view(), kMetadataMagic, id.stamp())));
+    co_return Bytes(sealed.begin(), sealed.end());
+}
+
+Job<> Backup::write_metadata(ObjectId id, Bytes sealed) const {
+    wire::Writer out = bucket::begin_envelope(kMetadataMagic, id.stamp());
+    out.bytes(sealed);
+    co_return co_await x_store->put(x_keys.metadata() + id.to_string(),
+                                    SharedBytes(bucket::end_envelope(std::move(out))));
+}
+
+Job<std::vector<Pin>> Backup::list_pins() const {
+    const auto names = CO_TRY(co_await list_names(x_keys.pins()));
+    std::vector<Pin> pins;
+    for (const std::string& name : names) {
+        const auto pin = Pin::parse(name);
+        if (!pin) {
+            co_return fail(Errc::unsupported,
+                           fmt::format("{}{} is no pin that this release can read; run the release "
+                                       "that wrote it, or delete it",
+                                       x_keys.pins(), name));
+        }
+        pins.push_back(*pin);
+    }
+    co_return pins;
+}
+
+Job<> Backup::write_pin(Pin pin) const {
+    co_return co_await x_store->put(x_keys.pins() + pin.to_string(), {});
+}
+
+Job<> Backup::pin(Pin pin) const {
+    CO_TRY(co_await write_pin(pin));
+    if (pin.cut.number >= CO_TRY(co_await condemned_below())) {
+        co_return {};
+    }
+    CO_TRY(co_await unpin(pin));
+    co_return fail(Errc::not_found, pin.cut.describe() + " has just left the window");
+}
+
+Job<> Backup::unpin(const Pin& pin) const {
+    return x_store->remove_keys({x_keys.pins() + pin.to_string()});
+}
+
+Job<std::vector<Pin>> Backup::unpin_all(std::function<bool(const Pin&)> is_wanted) const {
+    auto pins = CO_TRY(co_await list_pins());
+    std::erase_if(pins, std::not_fn(is_wanted));
+    for (const Pin& pin : pins) {
+        CO_TRY(co_await unpin(pin));
+    }
+    co_return pins;
+}
+
+Job<> Backup::condemn(std::int64_t number) const {
+    const std::string own = fmt::format("{:012}", number);
+    auto names = CO_TRY(co_await list_names(x_keys.condemned()));
+    if (std::ranges::count(names, own) == 0) {
+        CO_TRY(co_await x_store->put(x_keys.condemned() + own, {}));
+    }
+    // A listing that is under way may miss the new name, so the one before it stays.
+    std::erase_if(names, [&](const std::string& name) { return name >= own; });
+    std::ranges::sort(names);
+    names.resize(std::max<std::size_t>(names.size(), 1) - 1);
+    for (std::string& name : names) {
+        name.insert(0, x_keys.condemned());
+    }
+    co_return co_await x_store->remove_keys(std::move(names));
+}
+
+Job<std::int64_t> Backup::condemned_below() const {
+    const auto names = CO_TRY(co_await list_names(x_keys.condemned()));
+    std::int64_t highest = 0;
+    for (const std::string& name : names) {
+        highest = std::max(highest, java::parse_int64(name).value_or(0));
+    }
+    co_return highest;
+}
+
+}  // namespace millrace::broker::archive

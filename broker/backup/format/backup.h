@@ -1,0 +1,69 @@
+// The backup of one cluster in a bucket: its listings, cuts and pins. It remembers nothing.
+#pragma once
+
+#include <set>
+
+#include "broker/backup/format/choice.h"
+#include "broker/tier/format/store_access.h"
+#include "lib/jobs/in_parallel.h"
+
+namespace millrace::broker::archive {
+
+// Whether an error says that an object is missing or altered, which no retry mends.
+bool is_damage(const Error& error);
+
+// The ids of the clusters that have a backup. Errors: also unsupported.
+Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store);
+
+// The messages of errors name the object. The store outlives this object and its jobs.
+class Backup {
+ public:
+    Backup(bucket::StoreAccess& store, std::string cluster_id)
+        : x_store(&store), x_cluster_id(std::move(cluster_id)), x_keys(x_cluster_id) {}
+
+    bucket::StoreAccess& store() const { return *x_store; }
+    const std::string& cluster_id() const { return x_cluster_id; }
+    const Keys& keys() const { return x_keys; }
+
+    // Makes the backup known to list_backups. Errors: also unsupported.
+    Job<> mark() const;
+
+    // In ascending order. The second leaves out those that are condemned.
+    Job<std::vector<CutName>> list_cuts(std::string prefix) const;
+    Job<std::vector<CutName>> list_kept() const;
+    // Errors: also not_found, malformed and unsupported.
+    Job<Cut> load(CutName name) const;
+    Job<Cut> load_without_purged(CutName name) const;
+    Job<std::set<kafka::Uuid>> list_purged() const;
+
+    // The metadata of a cut, still encrypted.
+    Job<Bytes> read_metadata(ObjectId id) const;
+    Job<> write_metadata(ObjectId id, Bytes sealed) const;
+
+    Job<std::vector<Pin>> list_pins() const;
+    // Errors: also not_found, if the cut is condemned. The pin is then removed again.
+    Job<> pin(Pin pin) const;
+    Job<> write_pin(Pin pin) const;
+    Job<> unpin(const Pin& pin) const;
+    // Removes the pins that are wanted, and returns them.
+    Job<std::vector<Pin>> unpin_all(std::function<bool(const Pin&)> is_wanted) const;
+    // Condemns the cuts below a number.
+    Job<> condemn(std::int64_t number) const;
+    Job<std::int64_t> condemned_below() const;
+
+ private:
+    // The last parts of the keys below a prefix.
+    Job<std::vector<std::string>> list_names(std::string prefix) const;
+
+    bucket::StoreAccess* x_store;
+    std::string x_cluster_id;
+    Keys x_keys;
+};
+
+// Puts the key of the object before the message of an error that its content has caused.
+template <class T>
+Result<T> about_object(const std::string& key, Result<T> result) {
+    return with_context("the object " + key + " cannot be used", std::move(result));
+}
+
+}  // namespace millrace::broker::archive

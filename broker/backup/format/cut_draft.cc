@@ -1,0 +1,269 @@
+#include "broker/backup/format/cut_draft.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+
+namespace millrace::broker::archive {
+namespace {
+
+std::string cause_without_claim(std::int32_t leader, const Reports& reports) {
+    const auto report = reports.find(leader);
+    if (report == reports.end()) {
+        return "it has no leader";
+    }
+    return report->second ? fmt::format("broker {} does not lead it yet", leader)
+                          : fmt::format("broker {}: {}", leader, report->second.error().message);
+}
+
+}  // namespace
+
+void Misses::add(std::string cause) {
+    if (count++ < kKept) {
+        causes.push_back(std::move(cause));
+    }
+}
+
+// A deposed leader may not know that yet, but its high watermark cannot pass that of its successor.
+CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
+    Claims claims;
+    for (const auto& [broker, report] : reports) {
+        for (const Position& position : report ? std::span(*report) : std::span<const Position>()) {
+            Led& led = claims[position.topic_id][position.index];
+            if (led.broker < 0 || position.leader_epoch > led.position.leader_epoch) {
+                led = {broker, position};
+            }
+        }
+    }
+    return claims;
+}
+
+CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports)
+    : x_cut(std::move(before)) {
+    Claims claims = highest_claims(reports);
+    std::set<kafka::Uuid> present;
+    for (const KnownTopic& topic : known) {
+        auto own = claims.extract(topic.id);
+        if (!topic.is_left_out) {
+            present.insert(topic.id);
+        }
+        for (const std::int32_t epoch : topic.leader_epochs) {
+            x_cut.header.highest_epoch = std::max(x_cut.header.highest_epoch, epoch);
+        }
+        if (!topic.is_left_out && (own || topic.earlier_count > 0)) {
+            add_topic(topic, own ? std::move(own.mapped()) : std::map<std::int32_t, Led>(),
+                      reports);
+        }
+    }
+    std::erase_if(x_cut.topics, [&](const auto& entry) {
+        if (!present.contains(entry.first)) {
+            x_cut.departures.push_back(
+                {entry.first, entry.second->name, x_cut.name.number, x_cut.name.time_ms});
+        }
+        return !present.contains(entry.first);
+    });
+    for (const auto& [id, partitions] : claims) {
+        if (std::ranges::count(x_cut.departures, id, &kafka::CutDeparture::topic_id) == 0) {
+            x_misses.add(
+                fmt::format("the controller does not know the topic {} yet", id.to_string()));
+        }
+    }
+    queue_uploads();
+}
+
+void CutDraft::queue_uploads() {
+    x_queues.clear();
+    for (std::size_t place = 0; place < x_led.size(); ++place) {
+        if (x_led[place].image) {
+            x_queues[x_led[place].broker].push_back(place);
+        }
+    }
+}
+
+void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
+                         const Reports& reports) {
+    Shared<Topic>& shared = x_cut.topics[known.id];
+    if (shared == nullptr) {
+        x_new_topics.insert(known.id);
+    }
+    Topic topic = shared == nullptr ? Topic{known.name} : *shared;
+    topic.replica_count = known.replica_count;
+    const auto claimed = static_cast<std::size_t>(claims.empty() ? 0 : claims.rbegin()->first + 1);
+    topic.partitions.resize(std::max({topic.partitions.size(), known.earlier_count, claimed}),
+                            std::make_shared<const Image>());
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+        const auto claim = claims.find(static_cast<std::int32_t>(i));
+        const bool is_known = i < known.leaders.size();
+        const bool has_claim =
+            claim != claims.end() &&
+            (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
+        if (has_claim && claim->second.position.end_offset >= 0) {
+            Led& led = x_led.emplace_back(std::move(claim->second));
+            if (!is_current(*topic.partitions[i], led.position)) {
+                move_to(led.image.emplace(*topic.partitions[i]), led.position);
+            }
+            continue;
+        }
+        x_misses.add(fmt::format(
+            "{}-{}: {}", known.name, i,
+            has_claim ? "its new leader has not committed all records of the former one yet"
+                      : cause_without_claim(is_known ? known.leaders[i] : -1, reports)));
+        if (!topic.partitions[i]->is_missed) {
+            Image missed = *topic.partitions[i];
+            missed.is_missed = true;
+            topic.partitions[i] = std::make_shared<const Image>(std::move(missed));
+        }
+    }
+    if (shared == nullptr || *shared != topic) {
+        shared = std::make_shared<const Topic>(std::move(topic));
+    }
+}
+
+const Image& CutDraft::stored(const Led& led) const {
+    return *x_cut.topics.at(led.position.topic_id)
+                ->partitions.at(static_cast<std::size_t>(led.position.index));
+}
+
+Image& CutDraft::edit(Led& led) {
+    return led.image ? *led.image : led.image.emplace(stored(led));
+}
+
+void CutDraft::miss(const Led& led, const std::string& cause) {
+    if (!x_rewrites) {
+        x_misses.add(fmt::format("{}-{}: {}", x_cut.topics.at(led.position.topic_id)->name,
+                                 led.position.index, cause));
+    }
+}
+
+std::vector<std::int32_t> CutDraft::busy_brokers() const {
+    std::vector<std::int32_t> brokers;
+    for (const auto& [broker, queue] : x_queues) {
+        if (!queue.empty()) {
+            brokers.push_back(broker);
+        }
+    }
+    return brokers;
+}
+
+std::vector<UploadOrder> CutDraft::orders_for(std::int32_t broker, std::size_t count_max) const {
+    const std::deque<std::size_t>& queue = x_queues.at(broker);
+    std::vector<UploadOrder> orders;
+    for (std::size_t i = 0; i < std::min(queue.size(), count_max); ++i) {
+        const Led& led = x_led[queue[i]];
+        const Image& image = led.image ? *led.image : stored(led);
+        orders.push_back((x_rewrites ? next_rewrite : next_upload)(image, led.position));
+    }
+    return orders;
+}
+
+// A partition with much to upload goes to the end, so that it does not keep the others waiting.
+void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) {
+    std::deque<std::size_t>& queue = x_queues.at(broker);
+    for (const UploadResult& result : results.first(std::min(results.size(), queue.size()))) {
+        const std::size_t place = queue.front();
+        queue.pop_front();
+        Led& led = x_led[place];
+        Image& image = edit(led);
+        if (!result.problem.empty()) {
+            miss(led, result.problem);
+            image.rewrite = {};
+        } else if (x_rewrites ? take_rewrite(image, result)
+                              : take_upload(image, led.position, result)) {
+            queue.push_back(place);
+        } else if (image.is_missed) {
+            miss(led, "it was compacted beyond the cut before its upload");
+        }
+    }
+}
+
+void CutDraft::drop(std::int32_t broker, const std::string& cause) {
+    for (const std::size_t place : std::exchange(x_queues.at(broker), {})) {
+        miss(x_led[place], cause);
+    }
+}
+
+// Rewrites that have begun come first, since they stop the cleaner. Merges follow, since they are short
+// and their lists grow with every cut.
+void CutDraft::plan_rewrites(const RewriteClock& clock) {
+    CHECK(busy_brokers().empty());
+    (void)cut();
+    x_rewrites = true;
+    std::vector<std::size_t> whole_logs;
+    for (std::size_t place = 0; place < x_led.size(); ++place) {
+        Led& led = x_led[place];
+        const Image& image = stored(led);
+        const bool has_begun = image.rewrite.reached > image.rewrite.base_offset;
+        const auto rewrite =
+            has_begun ? std::optional(image.rewrite) : due_rewrite(image, led.position, clock);
+        if (image.is_missed || !rewrite) {
+            continue;
+        }
+        edit(led).rewrite = *rewrite;
+        if (has_begun) {
+            x_queues[led.broker].push_front(place);
+        } else if (rewrite->is_whole_log) {
+            whole_logs.push_back(place);
+        } else {
+            x_queues[led.broker].push_back(place);
+        }
+    }
+    for (const std::size_t place : whole_logs) {
+        x_queues[x_led[place].broker].push_back(place);
+    }
+}
+
+void CutDraft::set_settings(const kafka::Uuid& topic_id, std::vector<kafka::CutSetting> settings) {
+    Shared<Topic>& shared = x_cut.topics.at(topic_id);
+    if (shared->settings != settings) {
+        Topic topic = *shared;
+        topic.settings = std::move(settings);
+        shared = std::make_shared<const Topic>(std::move(topic));
+    }
+}
+
+void CutDraft::leave_out(const kafka::Uuid& topic_id, const std::string& cause) {
+    CHECK(x_new_topics.contains(topic_id));
+    x_misses.add(fmt::format("{}: {}", x_cut.topics.extract(topic_id).mapped()->name, cause));
+    std::erase_if(x_led, [&](const Led& led) { return led.position.topic_id == topic_id; });
+    queue_uploads();
+}
+
+const Cut& CutDraft::cut() {
+    std::map<kafka::Uuid, Topic> changed;
+    for (Led& led : x_led) {
+        if (led.image && *led.image != stored(led)) {
+            CHECK(!invariants(*led.image));
+            const kafka::Uuid& id = led.position.topic_id;
+            changed.try_emplace(id, *x_cut.topics.at(id))
+                .first->second.partitions.at(static_cast<std::size_t>(led.position.index)) =
+                std::make_shared<const Image>(std::move(*led.image));
+        }
+        led.image.reset();
+    }
+    for (auto& [id, topic] : changed) {
+        x_cut.topics[id] = std::make_shared<const Topic>(std::move(topic));
+    }
+    return x_cut;
+}
+
+void forget_objects(Cut& cut, const std::set<ObjectId>& lost) {
+    const auto is_hit = [&](const Shared<Image>& image) { return uses_any(*image, lost); };
+    for (auto& [id, shared] : cut.topics) {
+        if (std::ranges::none_of(shared->partitions, is_hit)) {
+            continue;
+        }
+        Topic topic = *shared;
+        for (Shared<Image>& partition : topic.partitions) {
+            if (is_hit(partition)) {
+                Image image = *partition;
+                forget_objects(image, lost);
+                partition = std::make_shared<const Image>(std::move(image));
+            }
+        }
+        shared = std::make_shared<const Topic>(std::move(topic));
+    }
+}
+
+}  // namespace millrace::broker::archive

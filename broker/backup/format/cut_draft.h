@@ -1,0 +1,87 @@
+// The next cut while it is being made: which leader's position counts for each partition, which
+// uploads are still to be ordered, and what is missed. A pure core of the controller.
+#pragma once
+
+#include <deque>
+
+#include "broker/backup/format/image_rules.h"
+
+namespace millrace::broker::archive {
+
+// A topic as the controller knows it just after the hold.
+struct KnownTopic {
+    kafka::Uuid id;
+    std::string name;
+    std::int16_t replica_count = 1;
+    std::size_t earlier_count = 0;  // of the partitions that it had before the hold
+    std::vector<std::int32_t> leaders = {};
+    std::vector<std::int32_t> leader_epochs = {};
+    bool is_left_out = false;  // it is being restored
+};
+
+// By broker: its positions if it has held throughout, or else why it has not.
+using Reports = std::map<std::int32_t, Result<std::vector<Position>>>;
+
+struct Misses {
+    static constexpr std::size_t kKept = 10;
+    std::size_t count = 0;
+    std::vector<std::string> causes = {};
+    void add(std::string cause);
+};
+
+class CutDraft {
+ public:
+    CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports);
+
+    // The brokers that have orders to get.
+    std::vector<std::int32_t> busy_brokers() const;
+    // The orders stay until take has their results. Those of a topic follow each other.
+    std::vector<UploadOrder> orders_for(std::int32_t broker, std::size_t count_max) const;
+    // The results are those of the first orders.
+    void take(std::int32_t broker, std::span<const UploadResult> results);
+    // Gives up all orders of a broker.
+    void drop(std::int32_t broker, const std::string& cause);
+
+    // Once the uploads have ended, this makes orders of the rewrites that are due.
+    void plan_rewrites(const RewriteClock& clock);
+
+    // These are for the time before the uploads.
+    const std::map<kafka::Uuid, Shared<Topic>>& topics() const { return x_cut.topics; }
+    kafka::CutHeader& header() { return x_cut.header; }
+    void set_settings(const kafka::Uuid& topic_id, std::vector<kafka::CutSetting> settings);
+    // The topics that the cut before did not have.
+    const std::set<kafka::Uuid>& new_topics() const { return x_new_topics; }
+    void leave_out(const kafka::Uuid& topic_id, const std::string& cause);
+
+    // Brings the cut up to date. Topics and partitions that have not changed stay the same objects.
+    const Cut& cut();
+    const Misses& misses() const { return x_misses; }
+
+ private:
+    struct Led {
+        std::int32_t broker = -1;
+        Position position;
+        std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
+    };
+    using Claims = std::map<kafka::Uuid, std::map<std::int32_t, Led>>;
+
+    static Claims highest_claims(const Reports& reports);
+    void add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
+                   const Reports& reports);
+    void queue_uploads();
+    const Image& stored(const Led& led) const;
+    Image& edit(Led& led);
+    void miss(const Led& led, const std::string& cause);
+
+    Cut x_cut;
+    std::vector<Led> x_led;  // in the order of topics and partitions
+    std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker
+    std::set<kafka::Uuid> x_new_topics;
+    Misses x_misses;
+    bool x_rewrites = false;
+};
+
+// Drops what lies in lost objects from all partitions.
+void forget_objects(Cut& cut, const std::set<ObjectId>& lost);
+
+}  // namespace millrace::broker::archive

@@ -1,0 +1,32 @@
+// Reads the records of one partition of a cut in order, from tiered segments and from pieces.
+#pragma once
+
+#include "broker/backup/format/tiered_part.h"
+
+namespace millrace::broker::archive {
+
+class ImageReader {
+ public:
+    // It begins with the batch that holds the offset, or with the next one.
+    ImageReader(Backup backup, const PartitionId& id, Shared<Image> image, std::int64_t offset)
+        : x_backup(std::move(backup)), x_id(id), x_image(std::move(image)), x_offset(offset) {}
+
+    // Returns whole, verified batches, and none at the end. After an error the reader is unusable.
+    Job<SharedBytes> next();
+
+ private:
+    Job<SharedBytes> next_tiered(std::int64_t limit);
+    Job<SharedBytes> next_piece();
+    Answer<SharedBytes> request(const Piece& piece) const;
+    Result<SharedBytes> take_batches(const SharedBytes& bytes, std::int64_t limit);
+
+    Backup x_backup;
+    PartitionId x_id;
+    Shared<Image> x_image;
+    std::int64_t x_offset;
+    std::optional<TieredPart> x_tiered;
+    std::optional<std::pair<bucket::Stamp, bucket::SegmentIndex>> x_index;
+    std::optional<Answer<SharedBytes>> x_ahead;  // the piece behind the last one
+};
+
+}  // namespace millrace::broker::archive

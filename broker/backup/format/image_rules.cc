@@ -1,0 +1,326 @@
+#include "broker/backup/format/image_rules.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <ranges>
+
+namespace millrace::broker::archive {
+namespace {
+
+constexpr std::ptrdiff_t kSharedPiecesMax = 24;
+constexpr std::ptrdiff_t kMergedPiecesMin = 12;
+constexpr std::int64_t kSharedMillisMax = 3'600'000;
+// What a piece that keeps a pack alive is taken to cost, beside its own bytes.
+constexpr std::uint64_t kFrozenPieceWeight = 256 << 10;
+constexpr std::uint64_t kCompactedSlackBytes = 64 << 10;
+
+using PieceIterator = std::vector<Piece>::const_iterator;
+
+bool has_records(const Image& image) {
+    return !image.pieces.empty() || image.tier.end_offset > 0;
+}
+
+void begin_anew(Image& image, std::int64_t start) {
+    image.start_offset = image.uploaded_end = start;
+    image.horizon = image.frozen_end = image.tier.end_offset = 0;
+    image.pieces.clear();
+    image.rewrite = {};
+}
+
+void trim_pieces(Image& image) {
+    if (image.tier.end_offset <= image.start_offset) {
+        image.tier.end_offset = 0;
+    }
+    const std::int64_t needed = std::max(image.start_offset, image.tier.end_offset);
+    image.pieces.erase(image.pieces.begin(),
+                       std::ranges::upper_bound(image.pieces, needed, {}, &Piece::end_offset));
+    image.uploaded_end = std::max(image.uploaded_end, needed);
+    if (image.rewrite.reached < (image.rewrite.is_whole_log ? image.start_offset : needed)) {
+        image.rewrite = {};
+    }
+}
+
+// Compaction may have removed records from the remaining pieces for the sake of dropped ones.
+void drop_from(Image& image, PieceIterator first, std::int64_t start) {
+    image.pieces.erase(first, image.pieces.end());
+    image.uploaded_end =
+        image.pieces.empty() ? image.tier.end_offset : image.pieces.back().end_offset;
+    image.frozen_end = std::min(image.frozen_end, image.uploaded_end);
+    image.rewrite = {};
+    if (!has_records(image) || image.horizon > image.uploaded_end) {
+        begin_anew(image, start);
+    }
+}
+
+void take_divergence(Image& image, const Position& position, const UploadResult& result) {
+    const auto parts = [&](const auto& range) {
+        return range.end_offset > result.common_end || range.last_epoch > result.common_epoch;
+    };
+    const auto first = std::ranges::find_if(image.pieces, parts);
+    if (first == image.pieces.end() || (image.tier.end_offset > 0 && parts(image.tier))) {
+        begin_anew(image, position.start_offset);
+    } else {
+        drop_from(image, first, position.start_offset);
+    }
+}
+
+// Whether records with gaps may lack a tombstone for a value that was read earlier.
+bool is_mixed(const kafka::CutReader& before, std::int64_t from, const UploadResult& result) {
+    return result.has_gaps &&
+           (before.leader_epoch != result.read_by.leader_epoch ||
+            (before.compactions != result.read_by.compactions && result.horizon > from));
+}
+
+kafka::CutReader common_reader(const kafka::CutReader& one, const kafka::CutReader& other) {
+    return {one.leader_epoch == other.leader_epoch ? one.leader_epoch : -1,
+            one == other ? one.compactions : -1};
+}
+
+bool is_whole_log_due(const Image& image, const Position& position, const RewriteClock& clock) {
+    if (image.tier.end_offset > 0) {
+        return !position.needs_bucket;
+    }
+    if (!position.is_compacted && image.frozen_end <= image.start_offset) {
+        return false;
+    }
+    std::uint64_t weight = 0;
+    for (const Piece& piece : image.pieces) {
+        const bool is_frozen = piece.is_shared && piece.end_offset <= image.frozen_end;
+        if (is_frozen && std::abs(clock.now_ms - piece.written_ms) > clock.retention_ms) {
+            return true;
+        }
+        weight += piece.size + (is_frozen ? kFrozenPieceWeight : 0);
+    }
+    return weight > 2 * static_cast<std::uint64_t>(position.log_bytes) + kCompactedSlackBytes;
+}
+
+std::uint64_t bytes_between(PieceIterator first, PieceIterator end) {
+    std::uint64_t bytes = 0;
+    for (; first != end; ++first) {
+        bytes += first->size;
+    }
+    return bytes;
+}
+
+// A record is then uploaded again only when the piece around it grows by half.
+PieceIterator with_similar_pieces(PieceIterator lowest, PieceIterator first, PieceIterator end) {
+    for (std::uint64_t bytes = bytes_between(first, end); first != lowest; bytes += first->size) {
+        if (const Piece& before = *std::prev(first);
+            before.size >= kLargePieceBytes || before.size > 2 * bytes) {
+            break;
+        }
+        --first;
+    }
+    return first;
+}
+
+std::optional<kafka::CutRewrite> due_merge(const Image& image, const RewriteClock& clock) {
+    const auto is_shared = [](const Piece& piece) { return piece.is_shared; };
+    const auto end = image.pieces.end();
+    const auto lowest =
+        std::ranges::upper_bound(image.pieces, image.frozen_end, {}, &Piece::end_offset);
+    const auto shared = std::find_if(lowest, end, is_shared);
+    if (shared == end) {
+        return std::nullopt;
+    }
+    const auto behind = std::find_if_not(shared, end, is_shared);
+    const bool leaves_packs = behind != end || bytes_between(shared, behind) >= kLargePieceBytes ||
+                              std::abs(clock.now_ms - shared->written_ms) >
+                                  std::min(kSharedMillisMax, clock.retention_ms);
+    if (!leaves_packs && behind - shared < kSharedPiecesMax) {
+        return std::nullopt;
+    }
+    const auto first = leaves_packs
+                           ? with_similar_pieces(lowest, shared, behind)
+                           : with_similar_pieces(shared, behind - kMergedPiecesMin, behind);
+    const std::int64_t base =
+        std::max({first->base_offset, image.start_offset, image.tier.end_offset});
+    return kafka::CutRewrite{.base_offset = base,
+                             .end_offset = std::prev(behind)->end_offset,
+                             .reached = base,
+                             .is_shared = !leaves_packs,
+                             .written_ms = first->written_ms};
+}
+
+void complete_rewrite(Image& image) {
+    kafka::CutRewrite rewrite = std::exchange(image.rewrite, {});
+    for (Piece& piece : rewrite.pieces) {
+        piece.written_ms = rewrite.written_ms;
+    }
+    const auto above = [&](std::int64_t offset) {
+        return std::ranges::upper_bound(image.pieces, offset, {}, &Piece::end_offset);
+    };
+    const auto at = image.pieces.erase(above(rewrite.base_offset), above(rewrite.end_offset));
+    const bool is_all = rewrite.is_whole_log && at == image.pieces.end();
+    image.pieces.insert(at, rewrite.pieces.begin(), rewrite.pieces.end());
+    image.read_by = is_all ? rewrite.read_by : common_reader(image.read_by, rewrite.read_by);
+    if (rewrite.is_whole_log) {
+        image.horizon = std::max(image.horizon, rewrite.horizon);
+        image.frozen_end = 0;
+        image.tier.end_offset =
+            image.tier.end_offset > rewrite.end_offset ? image.tier.end_offset : 0;
+    }
+    trim_pieces(image);
+}
+
+UploadOrder order_for(const Image& image, const Position& position) {
+    return {.topic_id = position.topic_id,
+            .index = position.index,
+            .leader_epoch = position.leader_epoch,
+            .start_offset = image.start_offset};
+}
+
+bool are_ordered(const std::vector<Piece>& pieces, std::int64_t end_offset) {
+    std::int64_t end = 0;
+    for (const Piece& piece : pieces) {
+        if (piece.base_offset < end || piece.end_offset <= piece.base_offset || piece.size == 0) {
+            return false;
+        }
+        end = piece.end_offset;
+    }
+    return end <= end_offset;
+}
+
+}  // namespace
+
+bool is_current(const Image& image, const Position& position) {
+    const bool has_same_tier =
+        position.tier_epoch < 0 ||
+        (position.tier_epoch == image.tier.epoch && position.tier_number == image.tier.number);
+    return !image.is_missed && image.leader_epoch == position.leader_epoch &&
+           image.end_offset == position.end_offset && image.start_offset >= position.start_offset &&
+           has_same_tier;
+}
+
+// A new leader may not have heard of the last deletion. The start stays, if the log is the same one.
+void move_to(Image& image, const Position& position) {
+    const auto beyond =
+        std::ranges::upper_bound(image.pieces, position.end_offset, {}, &Piece::end_offset);
+    if (beyond != image.pieces.end() ||
+        (image.uploaded_end > position.end_offset && !image.pieces.empty())) {
+        drop_from(image, beyond, position.start_offset);
+    }
+    if (!has_records(image) || position.end_offset < image.start_offset ||
+        position.start_offset >= image.uploaded_end) {
+        begin_anew(image, position.start_offset);
+    }
+    image.start_offset = std::max(image.start_offset, position.start_offset);
+    image.end_offset = position.end_offset;
+    image.leader_epoch = position.leader_epoch;
+    image.is_missed = true;
+    trim_pieces(image);
+}
+
+UploadOrder next_upload(const Image& image, const Position& position) {
+    UploadOrder order = order_for(image, position);
+    order.from = image.uploaded_end;
+    order.to = image.end_offset;
+    order.is_shared = true;
+    order.stops_cleaner =
+        image.rewrite.is_whole_log && image.rewrite.reached > image.rewrite.base_offset;
+    order.has_tiered = image.tier.end_offset > 0;
+    order.has_last_crc = !image.pieces.empty() && image.pieces.back().end_offset == order.from;
+    order.has_last_epoch =
+        order.has_last_crc || (order.from > 0 && image.tier.end_offset == order.from);
+    order.last_epoch = order.has_last_crc ? image.pieces.back().last_epoch : image.tier.last_epoch;
+    order.last_crc = order.has_last_crc ? image.pieces.back().last_crc : 0;
+    return order;
+}
+
+bool take_upload(Image& image, const Position& position, const UploadResult& result) {
+    if (result.is_diverged) {
+        take_divergence(image, position, result);
+        return true;
+    }
+    if (has_records(image) && is_mixed(image.read_by, image.uploaded_end, result)) {
+        begin_anew(image, image.start_offset);
+        return true;
+    }
+    image.read_by =
+        has_records(image) ? common_reader(image.read_by, result.read_by) : result.read_by;
+    if (result.has_tier && result.tier.end_offset >= image.tier.end_offset) {
+        image.tier = result.tier;
+    }
+    if (result.has_gaps) {
+        image.horizon = std::max(image.horizon, result.horizon);
+        image.rewrite = {};
+    }
+    image.pieces.insert(image.pieces.end(), result.pieces.begin(), result.pieces.end());
+    image.uploaded_end = std::max(image.uploaded_end, result.reached);
+    trim_pieces(image);
+    image.is_missed = image.uploaded_end < image.end_offset || image.horizon > image.end_offset;
+    return image.uploaded_end < image.end_offset;
+}
+
+std::optional<kafka::CutRewrite> due_rewrite(const Image& image, const Position& position,
+                                             const RewriteClock& clock) {
+    if (is_whole_log_due(image, position, clock)) {
+        return kafka::CutRewrite{.base_offset = image.start_offset,
+                                 .end_offset = image.uploaded_end,
+                                 .reached = image.start_offset,
+                                 .is_whole_log = true,
+                                 .written_ms = clock.now_ms};
+    }
+    return due_merge(image, clock);
+}
+
+UploadOrder next_rewrite(const Image& image, const Position& position) {
+    UploadOrder order = order_for(image, position);
+    order.from = image.rewrite.reached;
+    order.to = image.rewrite.end_offset;
+    order.is_rewrite = true;
+    order.is_shared = image.rewrite.is_shared;
+    return order;
+}
+
+bool take_rewrite(Image& image, const UploadResult& result) {
+    kafka::CutRewrite& rewrite = image.rewrite;
+    const bool is_first = rewrite.reached == rewrite.base_offset;
+    if (result.has_gaps && !rewrite.is_whole_log) {
+        image.frozen_end = std::exchange(rewrite, {}).end_offset;
+        return false;
+    }
+    if (!is_first && is_mixed(rewrite.read_by, rewrite.reached, result)) {
+        rewrite = {};
+        return false;
+    }
+    rewrite.read_by = is_first ? result.read_by : common_reader(rewrite.read_by, result.read_by);
+    rewrite.horizon = std::max(rewrite.horizon, result.has_gaps ? result.horizon : 0);
+    rewrite.pieces.insert(rewrite.pieces.end(), result.pieces.begin(), result.pieces.end());
+    rewrite.reached = result.reached;
+    if (rewrite.reached < rewrite.end_offset) {
+        return true;
+    }
+    complete_rewrite(image);
+    return false;
+}
+
+bool uses_any(const Image& image, const std::set<ObjectId>& objects) {
+    const auto is_among = [&](const Piece& piece) { return objects.contains(object_of(piece)); };
+    return std::ranges::any_of(image.pieces, is_among) ||
+           std::ranges::any_of(image.rewrite.pieces, is_among);
+}
+
+void forget_objects(Image& image, const std::set<ObjectId>& lost) {
+    const auto is_lost = [&](const Piece& piece) { return lost.contains(object_of(piece)); };
+    drop_from(image, std::ranges::find_if(image.pieces, is_lost), image.start_offset);
+    image.is_missed = true;
+}
+
+std::optional<std::string> invariants(const Image& image) {
+    if (image.start_offset < 0 || image.start_offset > image.end_offset ||
+        image.start_offset > image.uploaded_end || image.tier.end_offset > image.uploaded_end) {
+        return "the offsets of a partition are out of order";
+    }
+    if (!are_ordered(image.pieces, image.uploaded_end) ||
+        !are_ordered(image.rewrite.pieces, image.rewrite.reached) ||
+        image.rewrite.end_offset > image.uploaded_end) {
+        return "the pieces of a partition are out of order";
+    }
+    if (!image.is_missed && image.uploaded_end < image.end_offset) {
+        return "a partition lacks records, and is not marked as missed";
+    }
+    return std::nullopt;
+}
+
+}  // namespace millrace::broker::archive

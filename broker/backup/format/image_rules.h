@@ -1,0 +1,47 @@
+// Decides what is uploaded for one partition, and what its image is afterwards. Pure. Decision 0016
+// explains the rules about gaps.
+#pragma once
+
+#include <set>
+
+#include "broker/backup/format/cut.h"
+
+namespace millrace::broker::archive {
+
+using Position = kafka::PositionReport::Position;
+using UploadOrder = kafka::UploadOrders::Order;
+using UploadResult = kafka::UploadResults::Result;
+
+// Only a single batch makes a piece larger than this.
+inline constexpr std::uint32_t kPieceBytes = 8 << 20;
+// From this size on a piece has an object of its own, and is never merged.
+inline constexpr std::uint32_t kLargePieceBytes = kPieceBytes / 2;
+
+// Whether the image is already that of this position.
+bool is_current(const Image& image, const Position& position);
+// Moves the image to a position. It counts as missed until uploads have reached that.
+void move_to(Image& image, const Position& position);
+UploadOrder next_upload(const Image& image, const Position& position);
+// Takes a result without a problem. Returns whether another order has to follow.
+bool take_upload(Image& image, const Position& position, const UploadResult& result);
+
+struct RewriteClock {
+    std::int64_t now_ms = 0;
+    std::int64_t retention_ms = 0;
+};
+
+// The rewrite that an image without one is due for, if any.
+std::optional<kafka::CutRewrite> due_rewrite(const Image& image, const Position& position,
+                                             const RewriteClock& clock);
+UploadOrder next_rewrite(const Image& image, const Position& position);
+// Takes a result without a problem. Returns whether the rewrite goes on.
+bool take_rewrite(Image& image, const UploadResult& result);
+
+bool uses_any(const Image& image, const std::set<ObjectId>& objects);
+// Drops the pieces from the first one in a lost object on, so that they are uploaded again.
+void forget_objects(Image& image, const std::set<ObjectId>& lost);
+
+// The first invariant that is broken.
+std::optional<std::string> invariants(const Image& image);
+
+}  // namespace millrace::broker::archive

@@ -1,0 +1,31 @@
+// Finds the backup, the cut and the topic that a command means.
+#pragma once
+
+#include "broker/backup/format/backup.h"
+
+namespace millrace::broker::archive {
+
+using Command = kafka::RunBackupCommandRequest;
+
+// Without a source in the command, that is the cluster's own backup, or else the only one. A
+// restore of the whole cluster never means its own. Errors: also not_found, invalid_argument.
+Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id, Command command);
+
+struct Selection {
+    std::vector<CutName> cuts = {};  // all that are kept
+    CutName cut = {};
+    kafka::Uuid topic_id = {};  // zero if the command names no topic
+    std::string topic = {};
+    std::vector<std::string> notes = {};
+};
+
+// For a topic, that is the last cut which has all of it and the state of the transactions.
+// current_until_ms is as in WantedCut. Errors: also not_found.
+Job<Selection> select_cut(Backup backup, Command command, std::int64_t current_until_ms = -1);
+
+// The deleted topics that a name or an id stands for, with the latest first.
+std::vector<kafka::CutDeparture> departures_named(const Cut& cut, std::string_view topic);
+// Zero if the cut has no topic with this name or id.
+kafka::Uuid topic_named(const Cut& cut, std::string_view topic);
+
+}  // namespace millrace::broker::archive

@@ -1,0 +1,110 @@
+#include "broker/backup/restore/copy_set.h"
+
+#include "broker/backup/restore/restore_plan.h"
+#include "lib/kafka/topic_name.h"
+
+namespace millrace::broker::backup {
+namespace {
+
+// A new controller asks again within this time.
+constexpr Duration kUnusedTimeMax = 60s;
+
+}  // namespace
+
+void CopySet::clear() {
+    x_copies.clear();
+    x_sources.clear();
+}
+
+void CopySet::drop_unused() {
+    const Instant now = x_context.loop().now();
+    const auto is_unused = [now](const auto& entry) {
+        return now - entry.second.used_at >= kUnusedTimeMax;
+    };
+    std::erase_if(x_copies, is_unused);
+    std::erase_if(x_sources, is_unused);
+    x_timer = x_sources.empty()
+                  ? runtime::TimerId::none
+                  : x_context.loop().run_after(kUnusedTimeMax, [this] { drop_unused(); });
+}
+
+// Null while the cut is being read. After an error the next call reads it again.
+Result<const archive::Cut*> CopySet::cut_of(const archive::Backup& backup, const Restore& restore) {
+    const auto name = archive::CutName::parse(restore.cut);
+    if (!name) {
+        return fail(Errc::invalid_argument, "the order names no cut");
+    }
+    Source& source = x_sources[restore.cut];
+    source.used_at = x_context.loop().now();
+    if (source.cut && !*source.cut) {
+        return fail(std::exchange(source.cut, std::nullopt)->error());
+    }
+    if (!source.cut && source.load.size() == 0) {
+        const auto load = [](archive::Backup own, archive::CutName cut) -> Job<archive::Cut> {
+            co_return co_await own.load(cut);
+        };
+        source.load.start(load(backup, *name),
+                          [&source](Result<archive::Cut> cut) { source.cut = std::move(cut); });
+    }
+    return source.cut && *source.cut ? &**source.cut : nullptr;
+}
+
+// No transactional id survives a restore, so their topic begins empty.
+void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
+                           const Restore::Topic& wanted, kafka::CopyReport& report) {
+    const std::string* name = x_context.services.metadata.topic_name(wanted.topic_id);
+    if (name == nullptr) {
+        return;
+    }
+    for (const replica::Partition* partition : x_context.services.replicas.of_topic(*name)) {
+        const std::int32_t index = partition->id().partition.value();
+        const std::int32_t epoch = partition->leadership().leader_epoch;
+        if (!partition->leads() || epoch < common.epoch_floor ||
+            index >= std::ssize(topic.partitions)) {
+            x_copies.erase({wanted.topic_id, index});
+            continue;
+        }
+        Copy& entry = x_copies[{wanted.topic_id, index}];
+        entry.used_at = x_context.loop().now();
+        if (entry.copy == nullptr || entry.copy->leader_epoch() != epoch) {
+            CopyPlan plan = common;
+            plan.source = {wanted.source_topic_id, index};
+            plan.topic_id = wanted.topic_id;
+            plan.image = topic.name == kafka::kTransactionTopic
+                             ? std::make_shared<const archive::Image>()
+                             : topic.partitions.begin()[index];
+            plan.leader_epoch = epoch;
+            plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
+            for (const kafka::PreparedCommit& commit : wanted.commits) {
+                if (commit.index == index) {
+                    plan.committed.insert(plan.is_renamed() ? retired_id(commit.producer_id)
+                                                            : commit.producer_id);
+                }
+            }
+            entry.copy.reset();
+            entry.copy = std::make_unique<PartitionCopy>(x_context, x_turns, std::move(plan));
+        }
+        report.partitions.push_back(entry.copy->report());
+    }
+}
+
+Result<kafka::CopyReport> CopySet::follow(const kafka::CopyOrders& orders) {
+    if (x_timer == runtime::TimerId::none) {
+        x_timer = x_context.loop().run_after(kUnusedTimeMax, [this] { drop_unused(); });
+    }
+    kafka::CopyReport report;
+    for (const Restore& restore : orders.restores) {
+        const CopyPlan common{.backup = TRY(x_context.backup_of(restore.source)),
+                              .epoch_floor = restore.epoch_floor,
+                              .adopts_tiered = restore.adopts_tiered};
+        const archive::Cut* cut = TRY(cut_of(common.backup, restore));
+        for (const Restore::Topic& wanted : restore.topics) {
+            if (cut != nullptr && cut->topics.contains(wanted.source_topic_id)) {
+                follow_topic(common, *cut->topics.at(wanted.source_topic_id), wanted, report);
+            }
+        }
+    }
+    return report;
+}
+
+}  // namespace millrace::broker::backup

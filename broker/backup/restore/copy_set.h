@@ -1,0 +1,45 @@
+// The partitions that this broker is restoring. The controller's requests keep them going.
+#pragma once
+
+#include "broker/backup/restore/partition_copy.h"
+
+namespace millrace::broker::backup {
+
+class CopySet {
+ public:
+    explicit CopySet(BackupContext& context)
+        : x_context(context),
+          x_turns{{context.loop(), CopyTurns::kAll}, {context.loop(), CopyTurns::kLarge}} {}
+    ~CopySet() { x_context.loop().cancel(x_timer); }
+    CopySet(const CopySet&) = delete;
+    CopySet& operator=(const CopySet&) = delete;
+
+    // Begins what is not under way, and reports. Errors: those of reading a cut.
+    Result<kafka::CopyReport> follow(const kafka::CopyOrders& orders);
+    void clear();
+
+ private:
+    using Restore = kafka::CopyOrders::Restore;
+    struct Source {
+        std::optional<Result<archive::Cut>> cut;  // nothing while it is being read
+        Instant used_at{};
+        runtime::Jobs load;
+    };
+    struct Copy {
+        std::unique_ptr<PartitionCopy> copy;
+        Instant used_at{};
+    };
+
+    Result<const archive::Cut*> cut_of(const archive::Backup& backup, const Restore& restore);
+    void follow_topic(const CopyPlan& common, const archive::Topic& topic,
+                      const Restore::Topic& wanted, kafka::CopyReport& report);
+    void drop_unused();
+
+    BackupContext& x_context;
+    CopyTurns x_turns;
+    std::map<std::string, Source> x_sources;  // by the name of the cut
+    std::map<archive::PartitionId, Copy> x_copies;
+    runtime::TimerId x_timer = runtime::TimerId::none;
+};
+
+}  // namespace millrace::broker::backup

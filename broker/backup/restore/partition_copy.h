@@ -1,0 +1,63 @@
+// Restores one partition on its leader, for one leader epoch. The log says how far earlier leaders
+// have come, so nothing else is remembered.
+#pragma once
+
+#include "broker/backup/context/backup_context.h"
+#include "broker/backup/format/image_reader.h"
+
+namespace millrace::broker::backup {
+
+struct CopyPlan {
+    archive::Backup backup;
+    archive::PartitionId source;
+    kafka::Uuid topic_id;  // differs from the source's if one topic is restored
+    Shared<archive::Image> image;
+    std::int32_t leader_epoch = -1;
+    std::int32_t epoch_floor = 0;
+    bool adopts_tiered = false;
+    bool stays_mirror = false;  // its open transactions are ended by its source
+    std::set<std::int64_t> committed = {};
+
+    bool is_renamed() const { return topic_id != source.topic_id; }
+};
+
+// How many partitions of a broker are copied at a time.
+struct CopyTurns {
+    static constexpr std::size_t kAll = 32;
+    static constexpr std::size_t kLarge = 3;
+    tier::Turns all;
+    tier::Turns large;
+};
+
+class PartitionCopy {
+ public:
+    // Both references outlive this object, which begins at once.
+    PartitionCopy(BackupContext& context, CopyTurns& turns, CopyPlan plan);
+
+    std::int32_t leader_epoch() const { return x_plan.leader_epoch; }
+    // Also raises the start of the log, once that is possible.
+    kafka::CopyReport::Partition report();
+
+ private:
+    Result<replica::Partition*> led() const;
+    Job<replica::Partition*> wait_until_open();
+    Job<> run();
+    Job<> attempt();
+    Job<> await_adoption();
+    Job<> copy_records();
+    Job<> append(SharedBytes batches);
+    Job<> reach_end();
+    Job<> dismiss_members();
+    Job<> end_transactions();
+    Job<> append_endings(std::vector<Bytes> batches);
+
+    BackupContext& x_context;
+    CopyTurns& x_turns;
+    CopyPlan x_plan;
+    std::int64_t x_end = archive::restored_end(*x_plan.image);
+    std::int64_t x_start = std::min(x_plan.image->start_offset, x_end);
+    std::string x_problem;
+    runtime::Jobs x_job;
+};
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,45 @@
+// The controller's side, for one session and one controller epoch: it has the taker of cuts, the
+// restores and the commands.
+#pragma once
+
+#include "broker/backup/restore/restore_run.h"
+#include "broker/backup/service/command_tickets.h"
+#include "broker/backup/take/cut_taker.h"
+
+namespace millrace::broker::backup {
+
+class BackupControl {
+ public:
+    BackupControl(BackupContext& broker, RecordWatch& watch, Znodes znodes)
+        : x_context(broker, watch, znodes), x_orders(broker.loop(), 1), x_tickets(broker.loop()) {}
+
+    // Starts and ends what the settings and the record ask for. It must not run inside a job.
+    void review();
+    void describe(kafka::DescribeBackupResponse& out) const;
+    void run(kafka::RunBackupCommandRequest request, CommandTickets::Reply reply);
+    // What keeps the feature level from being lowered.
+    void report(kafka::Dependents& out);
+    // Null while no cuts are taken.
+    CutTaker* taker() const { return x_taker.get(); }
+
+ private:
+    Job<CommandTickets::Response> perform(kafka::RunBackupCommandRequest request,
+                                          std::shared_ptr<archive::Progress> progress);
+    Job<CommandTickets::Response> resume();
+    Job<> survey_bucket();
+
+    ControlContext x_context;
+    std::unique_ptr<CutTaker> x_taker;
+    std::map<std::int64_t, std::unique_ptr<RestoreRun>> x_restores;
+    tier::Turns x_orders;  // one changes the record at a time
+    CommandTickets x_tickets;
+    std::string x_problem;
+    std::string x_logged_problem;
+    // What the last look at the bucket has found for a lowering of the level.
+    std::optional<Result<std::vector<archive::Pin>>> x_pins;
+    Instant x_surveyed_at{};
+    bool x_has_ended_chain = false;
+    runtime::Jobs x_survey;
+};
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,302 @@
+#include "broker/backup/service/backup_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/backup/restore/copy_set.h"
+#include "broker/backup/service/backup_control.h"
+#include "broker/backup/take/position_hold.h"
+#include "broker/backup/take/range_upload.h"
+#include "broker/settings/topic_values.h"
+#include "lib/base/java_values.h"
+#include "lib/kafka/backup_terms.h"
+#include "lib/object_store/configuration.h"
+
+namespace millrace::broker::backup {
+namespace {
+
+using WorkReply = std::function<void(Result<Bytes>)>;
+
+class BrokerBackups final : public BackupService {
+ public:
+    BrokerBackups(const api::Peers& peers, api::Services& services, const tier::TierService& tier,
+                  BackupHooks hooks)
+        : x_context(peers, services, tier, std::move(hooks)),
+          x_watch([this] { record_changed(); }) {
+        services.features.add({.feature = kafka::Feature::backup,
+                               .on_level =
+                                   [this] {
+                                       wake();
+                                       controller_changed();
+                                   },
+                               .report = [this](kafka::Dependents& out) { report(out); }});
+    }
+
+    void attach(zk::Client& client, server::CoordinatorReads& reads) override {
+        x_session = {&client, &reads};
+        wake();
+    }
+    void detach() override {
+        x_session = {};
+        x_control.reset();
+        x_watch.detach();
+    }
+    void stop() override {
+        x_is_stopped = true;
+        detach();
+        x_hold.end();
+        x_copies.clear();
+        cancel_upload();
+    }
+    void controller_changed() override {
+        if (x_watch.is_attached() && !std::exchange(x_is_review_due, true)) {
+            x_context.loop().post(x_life.guard([this] { review(); }));
+        }
+    }
+
+    kafka::DescribeBackupResponse describe() const override {
+        if (!is_in_charge() || (x_watch.is_attached() && !x_watch.is_known())) {
+            return refusal_of<kafka::DescribeBackupResponse>(not_in_charge());
+        }
+        const settings::BackupSettings& settings = x_context.settings();
+        kafka::DescribeBackupResponse out{
+            .is_enabled = settings.is_enabled,
+            .bucket = setting_of(services().config.in_force(), "millrace.bucket.url").value_or(""),
+            .cluster_id = services().cluster_id,
+            .interval_ms = to_millis(settings.interval),
+            .retention_ms = settings.retention_ms,
+            .has_conflict = !x_watch.record().conflict.empty(),
+            .is_closed = is_closed()};
+        for (const kafka::RestoreOrder& order : x_watch.record().restores) {
+            out.restores.push_back({.id = order.id,
+                                    .source = order.source,
+                                    .cut = cut_of(order).summary(),
+                                    .topic = order.topic,
+                                    .new_name = order.new_name,
+                                    .state = order.state,
+                                    .problem = order.problem,
+                                    .report = order.report});
+        }
+        if (x_control != nullptr) {
+            x_control->describe(out);
+        }
+        return out;
+    }
+
+    void run(kafka::RunBackupCommandRequest request, CommandTickets::Reply then) override {
+        x_is_asked = true;
+        wake();
+        review();
+        if (x_control != nullptr) {
+            x_control->run(std::move(request), std::move(then));
+        } else if (is_in_charge()) {
+            x_context.loop().run_after(kRecordWait,
+                                       x_life.guard([this, request, then] { run(request, then); }));
+        } else {
+            then(refusal_of<kafka::RunBackupCommandResponse>(not_in_charge()));
+        }
+    }
+
+    void work(const kafka::BackupWorkRequest& request,
+              std::function<void(kafka::BackupWorkResponse)> then) override {
+        const WorkReply reply = [then = std::move(then)](Result<Bytes> body) {
+            then(body ? kafka::BackupWorkResponse{.body = *std::move(body)}
+                      : refusal_of<kafka::BackupWorkResponse>(body.error()));
+        };
+        const auto kind = static_cast<Work>(request.kind);
+        if (const Status admitted = admit(request.controller_epoch, kind); !admitted) {
+            reply(fail(admitted.error()));
+        } else if (kind == Work::upload) {
+            cancel_upload();
+            x_upload_reply = reply;
+            x_upload.start(upload(request.body), [this](Result<Bytes> body) {
+                std::exchange(x_upload_reply, nullptr)(std::move(body));
+            });
+        } else {
+            reply(answer_at_once(kind, request.body));
+        }
+    }
+
+    void after_next_cut(std::function<void()> then) override {
+        CutTaker* taker = x_control == nullptr ? nullptr : x_control->taker();
+        taker == nullptr ? then() : taker->after_next_cut(x_life.guard(std::move(then)));
+    }
+
+    bool is_closed() const override {
+        const kafka::RestoreOrder* last = x_watch.last_whole();
+        if (last != nullptr && last->state != kafka::restore_state::kFailed) {
+            return is_running(*last);
+        }
+        return x_context.settings().expects_restore && services().metadata.topics().empty();
+    }
+    bool is_from_before_restore(std::int64_t producer_id) const override {
+        const kafka::RestoreOrder* last = x_watch.last_whole();
+        return last != nullptr && last->state != kafka::restore_state::kFailed &&
+               producer_id >= 0 && producer_id < last->first_producer_id;
+    }
+    bool has_conflict() const override { return has_level() && !x_watch.record().conflict.empty(); }
+    bool has_cuts() const override {
+        return has_level() && (!x_watch.is_known() || x_watch.record().has_cuts);
+    }
+    bool may_need_topic(const kafka::Uuid& id) const override {
+        const CutTaker* taker = x_control == nullptr ? nullptr : x_control->taker();
+        return has_cuts() && (taker == nullptr || taker->may_need_topic(id));
+    }
+    const api::BackupFigures& figures() const override { return x_context.figures; }
+
+ private:
+    static constexpr Duration kRecordWait = 20ms;
+
+    api::Services& services() const { return x_context.services; }
+    bool has_level() const { return services().features.has(kafka::Feature::backup); }
+    static Error not_in_charge() {
+        return {Errc::shutting_down, "this broker is not the controller"};
+    }
+
+    // A controller that did not know all topics would take the others for deleted.
+    bool is_in_charge() const {
+        return x_session.first != nullptr && services().cluster.is_controller() &&
+               services().metadata.has_all_topics() &&
+               services().metadata.controller_id() == services().broker_id;
+    }
+
+    void wake() {
+        const bool is_used = x_is_asked || x_context.settings().is_enabled ||
+                             x_context.settings().expects_restore || has_level() ||
+                             services().features.is_being_lowered(kafka::Feature::backup);
+        if (is_used && !x_is_stopped && x_session.second != nullptr && !x_watch.is_attached()) {
+            x_watch.attach(*x_session.second);
+        }
+    }
+
+    void record_changed() {
+        for (const kafka::RestoreOrder& order : x_watch.record().restores) {
+            if (order.state != kafka::restore_state::kChecking &&
+                order.state != kafka::restore_state::kFailed) {
+                x_context.hooks.set_lowest_producer_id(order.first_producer_id);
+            }
+        }
+        controller_changed();
+    }
+
+    void review() {
+        x_is_review_due = false;
+        if (!is_in_charge() || x_control_epoch != services().controller_epoch) {
+            x_control.reset();
+        }
+        if (x_control == nullptr && is_in_charge() && x_watch.is_known()) {
+            x_control_epoch = services().controller_epoch;
+            x_control = std::make_unique<BackupControl>(
+                x_context, x_watch, Znodes(*x_session.first, *x_session.second, x_control_epoch));
+        }
+        if (x_control != nullptr) {
+            x_control->review();
+        }
+    }
+
+    void report(kafka::Dependents& out) {
+        if (x_context.settings().is_enabled && !x_context.settings().ends_with_level) {
+            out.clients.add(
+                fmt::format("broker {} has millrace.backup.enable=true", services().broker_id));
+        } else if (x_control != nullptr) {
+            x_control->report(out);
+        } else if (x_watch.is_attached() && services().cluster.is_controller()) {
+            out.unknown.add("the controller has not read the state of the backup yet");
+        }
+    }
+
+    Status admit(std::int32_t controller_epoch, Work kind) const {
+        if (x_is_stopped || controller_epoch < services().controller_epoch) {
+            return fail(Errc::shutting_down,
+                        x_is_stopped ? "it is stopping" : "it has a later controller");
+        }
+        if (!has_level()) {
+            return fail(Errc::busy, "it does not know of millrace.backup.version yet");
+        }
+        if (kind != Work::copy && !x_context.settings().is_enabled) {
+            return fail(Errc::invalid_argument, "it does not have millrace.backup.enable=true");
+        }
+        if (kind != Work::copy && !x_watch.record().has_cuts) {
+            return fail(Errc::busy, "it does not know yet that the backup has begun");
+        }
+        return {};
+    }
+
+    Result<Bytes> answer_at_once(Work kind, BytesView body) {
+        if (kind == Work::copy) {
+            return body_of(TRY(x_copies.follow(TRY(message_in<kafka::CopyOrders>(body)))));
+        }
+        const auto order = TRY(message_in<kafka::HoldOrder>(body));
+        if (kind == Work::report) {
+            return body_of(TRY(x_hold.report(order)));
+        }
+        if (kind == Work::hold) {
+            x_hold.hold(order);
+        } else if (kind == Work::release) {
+            TRY(x_hold.release(order));
+        } else if (kind != Work::greet) {
+            return fail(Errc::unsupported, "it does not know that kind of work");
+        }
+        return Bytes();
+    }
+
+    // Objects in another bucket, or in a directory that is not shared, would be lost to a restore.
+    Job<Bytes> upload(Bytes body) {
+        auto orders = CO_TRY(message_in<kafka::UploadOrders>(body));
+        const archive::Backup backup = CO_TRY(x_context.backup_of(services().cluster_id));
+        if (!x_has_seen_marker) {
+            const auto size = co_await Answer<std::uint64_t>([&](const auto& done) {
+                backup.store().store().size_of(backup.keys().marker(), done);
+            });
+            CO_TRY(with_context("its bucket must be that of the controller", size));
+            x_has_seen_marker = true;
+        }
+        co_return body_of(CO_TRY(co_await upload_ranges(x_context, backup, std::move(orders))));
+    }
+
+    void cancel_upload() {
+        x_upload.clear();
+        if (const WorkReply reply = std::exchange(x_upload_reply, nullptr)) {
+            reply(fail(Errc::conflict, "its upload was cancelled"));
+        }
+    }
+
+    BackupContext x_context;
+    std::pair<zk::Client*, server::CoordinatorReads*> x_session;
+    RecordWatch x_watch;
+    PositionHold x_hold{x_context};
+    CopySet x_copies{x_context};
+    WorkReply x_upload_reply;
+    runtime::Jobs x_upload;
+    std::unique_ptr<BackupControl> x_control;  // null unless this broker is the controller
+    std::int32_t x_control_epoch = 0;
+    bool x_is_asked = false;  // a command has come, though no setting asks for a backup
+    bool x_has_seen_marker = false;
+    bool x_is_review_due = false;
+    bool x_is_stopped = false;
+    runtime::Life x_life;
+};
+
+}  // namespace
+
+std::unique_ptr<BackupService> BackupService::make(const api::Peers& peers, api::Services& services,
+                                                   const tier::TierService& tier,
+                                                   BackupHooks hooks) {
+    return std::make_unique<BrokerBackups>(peers, services, tier, std::move(hooks));
+}
+
+Status BackupService::check_settings(const Config& config) {
+    if (config.boolean("millrace.backup.enable") || config.boolean("millrace.restore.expected")) {
+        TRY(object_store::read_configuration(
+            [&config](std::string_view name) { return setting_of(config, name); }));
+    }
+    return {};
+}
+
+std::int32_t restore_floor(const controller::ConfigMap& topic) {
+    const auto found = topic.find(std::string(settings::kRestoreSetting));
+    return found == topic.end() ? 0 : std::max(java::parse_int32(found->second).value_or(1), 1);
+}
+
+}  // namespace millrace::broker::backup

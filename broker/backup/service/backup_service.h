@@ -1,0 +1,40 @@
+// Backups and restores on one broker. Without its settings and its feature level it does nothing.
+#pragma once
+
+#include "broker/api/call/backups.h"
+#include "broker/api/call/services.h"
+#include "broker/cluster/coordinator_reads.h"
+#include "broker/drivers/broker_clients.h"
+#include "broker/tier/service/tier_service.h"
+
+namespace millrace::broker::backup {
+
+struct BackupHooks {
+    // See HistoryWatch::raise_epochs_above.
+    std::function<void(std::int32_t epoch)> raise_epochs_above;
+    // This broker must give out no producer id below this one.
+    std::function<void(std::int64_t id)> set_lowest_producer_id;
+};
+
+class BackupService : public api::Backups {
+ public:
+    // The services and the tier outlive the result.
+    static std::unique_ptr<BackupService> make(const api::Peers& peers, api::Services& services,
+                                               const tier::TierService& tier, BackupHooks hooks);
+    // Errors: invalid_argument, if a backup needs the bucket and its settings are wrong.
+    static Status check_settings(const Config& config);
+
+    // Both references stay valid until detach.
+    virtual void attach(zk::Client& client, server::CoordinatorReads& reads) = 0;
+    virtual void detach() = 0;
+    // This broker may have become the controller, or ceased to be it.
+    virtual void controller_changed() = 0;
+    // Nothing is read or written any more: the logs are about to be closed.
+    virtual void stop() = 0;
+};
+
+// The floor of the leader epochs of a topic that is being restored, given its own settings. It is 0
+// for every other topic.
+std::int32_t restore_floor(const controller::ConfigMap& topic);
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,54 @@
+// The controller's right to add cuts to the backup: it finds the last one, claims the name of the next
+// one in the coordinators, and notices the cuts of another cluster.
+#pragma once
+
+#include "broker/backup/context/control_context.h"
+
+namespace millrace::broker::backup {
+
+class CutChain {
+ public:
+    CutChain(ControlContext& context, archive::Backup backup)
+        : x_context(context), x_backup(std::move(backup)) {}
+
+    // Returns the state from which the next cut goes on. The calls below need it.
+    Job<archive::Cut> open();
+    std::int64_t next_number() const { return x_head.next_number; }
+    // Null unless a cut is known to be stored.
+    const Shared<archive::Cut>& last() const { return x_last; }
+    const std::optional<archive::CutName>& last_whole() const { return x_last_whole; }
+
+    // Errors of both: also already_exists, when they have found a foreign cut and noted the conflict.
+    Job<> check_latest();
+    Job<std::vector<archive::CutName>> list_checked(std::string prefix);
+
+    // Gives the state a name, and stores it. Departures and void numbers below `kept_from` may go.
+    Job<> append(archive::Cut cut, bool is_whole, std::int64_t time_ms, std::int64_t kept_from);
+
+    // The last cut may be unreadable, so another one is due that does not build on it.
+    void doubt_last() { x_is_in_doubt = true; }
+    bool is_in_doubt() const { return x_is_in_doubt; }
+
+    // Makes the next controller accept all cuts in the bucket, and go on from none of them.
+    // Returns the highest leader epoch that the last of them knows.
+    static Job<std::int32_t> begin_anew(ControlContext& context, archive::Backup backup);
+    // Makes it go on from none of the cuts so far.
+    static Job<> end(ControlContext& context);
+
+ private:
+    Job<> load_last(std::vector<archive::CutName> cuts);
+    Job<> write_head(kafka::BackupHead head);
+    bool needs_full_cut(std::int64_t time_ms) const;
+
+    ControlContext& x_context;
+    archive::Backup x_backup;
+    kafka::BackupHead x_head;
+    Shared<archive::Cut> x_last;
+    std::optional<archive::CutName> x_last_whole;
+    bool x_is_in_doubt = true;  // also before this controller's first cut, and after a failed write
+};
+
+// How long an idle cluster goes without a cut, and a busy one without a full cut.
+std::int64_t idle_millis_max(const settings::BackupSettings& settings);
+
+}  // namespace millrace::broker::backup

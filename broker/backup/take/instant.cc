@@ -1,0 +1,117 @@
+#include "broker/backup/take/instant.h"
+
+#include <algorithm>
+#include <array>
+
+#include "broker/metadata/zk_paths.h"
+
+namespace millrace::broker::backup {
+namespace {
+
+// Brokers that are far apart or very busy need the longer limits.
+constexpr auto kHoldLimitsMs = std::to_array({20, 20, 40, 80, 160});
+constexpr Duration kHoldRetry = 50ms;
+
+using Bodies = std::map<std::int32_t, Result<Bytes>>;
+
+// Asks the brokers that have no error so far. This one comes last, since it works in the same turn.
+Job<Bodies> ask_all(ControlContext& context, Bodies brokers, Work kind, kafka::HoldOrder order) {
+    std::vector<std::int32_t> ids;
+    for (const auto& [id, before] : brokers) {
+        if (before) {
+            ids.insert(id == context.services.broker_id ? ids.end() : ids.begin(), id);
+        }
+    }
+    std::vector<Answer<Bytes>> answers;
+    answers.reserve(ids.size());
+    for (const std::int32_t id : ids) {
+        answers.push_back(context.call(id, kind, body_of(order)));
+    }
+    for (std::size_t i = 0; i < ids.size(); ++i) {
+        brokers.at(ids[i]) = co_await answers[i];
+    }
+    co_return brokers;
+}
+
+std::ptrdiff_t count_answered(const Bodies& bodies) {
+    return std::ranges::count_if(bodies,
+                                 [](const auto& entry) { return entry.second.has_value(); });
+}
+
+// A partition that is being moved has the old and the new replicas.
+std::vector<archive::KnownTopic> known_topics(const api::Services& services) {
+    std::vector<archive::KnownTopic> topics;
+    for (const auto& [name, cached] : services.metadata.topics()) {
+        if (cached.id.is_zero() || cached.partitions.empty()) {
+            continue;
+        }
+        archive::KnownTopic& topic = topics.emplace_back(cached.id, name, INT16_MAX);
+        const auto count = static_cast<std::size_t>(cached.partitions.rbegin()->first) + 1;
+        topic.leaders.resize(count, -1);
+        topic.leader_epochs.resize(count, -1);
+        for (const auto& [index, state] : cached.partitions) {
+            topic.leaders.begin()[index] = state.leader;
+            topic.leader_epochs.begin()[index] = state.leader_epoch;
+            topic.replica_count = static_cast<std::int16_t>(
+                std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
+        }
+        topic.is_left_out =
+            restore_floor(services.cluster.config_of(controller::paths::topic_entity(name))) > 0;
+    }
+    return topics;
+}
+
+// The topics that were there at any time of the hold.
+std::vector<archive::KnownTopic> merge_topics(std::vector<archive::KnownTopic> before,
+                                              std::vector<archive::KnownTopic> after) {
+    std::map<kafka::Uuid, std::size_t> places;
+    std::set<std::string> names;
+    for (const archive::KnownTopic& topic : after) {
+        places.emplace(topic.id, places.size());
+        names.insert(topic.name);
+    }
+    for (archive::KnownTopic& topic : before) {
+        topic.earlier_count = topic.leaders.size();
+        if (const auto place = places.find(topic.id); place != places.end()) {
+            after[place->second].earlier_count = topic.earlier_count;
+        } else if (!names.contains(topic.name)) {
+            after.push_back(std::move(topic));
+        }
+    }
+    return after;
+}
+
+}  // namespace
+
+Job<HeldInstant> hold_cluster(ControlContext& context) {
+    Bodies brokers;
+    for (const std::int32_t id : context.live_brokers()) {
+        brokers[id] = Bytes();
+    }
+    brokers = CO_TRY(co_await ask_all(context, brokers, Work::greet, {}));
+    HeldInstant instant;
+    kafka::HoldOrder order;
+    Bodies released;
+    for (const int limit_ms : kHoldLimitsMs) {
+        order = {context.broker.loop().random().between(1, INT64_MAX / 2), limit_ms};
+        instant.topics = known_topics(context.services);
+        brokers = CO_TRY(co_await ask_all(context, brokers, Work::hold, order));
+        instant.time_ms = context.broker.now_ms();
+        released = CO_TRY(co_await ask_all(context, brokers, Work::release, order));
+        if (count_answered(released) == count_answered(brokers)) {
+            break;
+        }
+        CO_TRY(co_await context.broker.after(kHoldRetry));
+    }
+    const Bodies reports = CO_TRY(co_await ask_all(context, released, Work::report, order));
+    instant.topics = merge_topics(std::move(instant.topics), known_topics(context.services));
+    for (const auto& [id, body] : reports) {
+        auto report = body ? message_in<kafka::PositionReport>(*body) : fail(body.error());
+        instant.reports.emplace(
+            id, report ? Result<std::vector<archive::Position>>(std::move(report->positions))
+                       : fail(report.error()));
+    }
+    co_return instant;
+}
+
+}  // namespace millrace::broker::backup

@@ -1,0 +1,18 @@
+// Holds all brokers at once, and collects where their partitions stood.
+#pragma once
+
+#include "broker/backup/context/control_context.h"
+#include "broker/backup/format/cut_draft.h"
+
+namespace millrace::broker::backup {
+
+struct HeldInstant {
+    std::int64_t time_ms = 0;
+    archive::Reports reports = {};
+    std::vector<archive::KnownTopic> topics = {};
+};
+
+// A broker that fails only has an error in its report.
+Job<HeldInstant> hold_cluster(ControlContext& context);
+
+}  // namespace millrace::broker::backup

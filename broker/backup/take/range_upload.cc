@@ -1,0 +1,205 @@
+#include "broker/backup/take/range_upload.h"
+
+#include <fmt/format.h>
+
+#include "broker/backup/take/piece_writer.h"
+
+namespace millrace::broker::backup {
+namespace {
+
+using archive::UploadOrder;
+using archive::UploadResult;
+
+constexpr std::int64_t kCleanerLimitMillis = 300'000;
+constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
+
+std::int64_t horizon_of(const log::PartitionLog& log) {
+    return std::min(std::max(log.cleaned_to().value_or(0), log.compactions().highest_end),
+                    log.high_watermark());
+}
+
+// The count begins anew when a log is opened, which need not change its leader epoch. It is therefore
+// moved to a random place, so that no count of an earlier opening comes again.
+std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
+    std::int64_t& count = log.compactions().begun;
+    count += count < kCompactionCountMin ? random.between(kCompactionCountMin, INT64_MAX / 2) : 0;
+    return count;
+}
+
+// Whether the log has the epoch of the last uploaded record at its offset.
+bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, UploadResult& result) {
+    if (!order.has_last_epoch || order.from <= log.log_start_offset() ||
+        (order.from <= log.high_watermark() &&
+         log.epochs().epoch_at(order.from - 1) == order.last_epoch)) {
+        return false;
+    }
+    const log::EpochEnd end = log.epochs().end_of(order.last_epoch, log.log_end_offset());
+    result.is_diverged = true;
+    result.common_epoch = end.epoch < 0 ? log.epochs().latest() : end.epoch;
+    result.common_end = std::min(
+        {end.epoch < 0 ? INT64_MAX : end.end_offset, log.high_watermark(), order.from - 1});
+    return true;
+}
+
+class RangeUpload {
+ public:
+    RangeUpload(BackupContext& context, PieceWriter& writer, const UploadOrder& order,
+                Instant deadline)
+        : x_context(context), x_writer(writer), x_order(order), x_deadline(deadline) {}
+
+    Job<UploadResult> run();
+
+ private:
+    Result<replica::Partition*> led() const {
+        return x_context.led(x_order.topic_id, x_order.index, x_order.leader_epoch);
+    }
+    Status pass_tiered(const replica::Partition& partition);
+    Job<Chunk> read_next();
+    Job<> upload_chunks();
+    void limit_cleaner(log::PartitionLog& log, const log::CompactionWatch::Limit& before) const;
+
+    BackupContext& x_context;
+    PieceWriter& x_writer;
+    const UploadOrder& x_order;
+    Instant x_deadline;
+    UploadResult x_result{.reached = x_order.from};
+};
+
+// What tiered storage has uploaded is not uploaded again.
+Status RangeUpload::pass_tiered(const replica::Partition& partition) {
+    const log::PartitionLog& log = partition.log();
+    const auto point = x_context.tier.point_of(partition);
+    if (!point) {
+        const bool may_have_uploads = log.config().is_tiered() && !x_order.has_last_epoch &&
+                                      x_context.services.features.has(kafka::Feature::tier) &&
+                                      x_order.from < log.ends().active_segment;
+        return may_have_uploads ? fail(Errc::busy, "its leader has not read its manifest yet")
+                                : Status();
+    }
+    // The records then come from the disk, or the cut says that it lacks them.
+    x_result.is_diverged = point->has_loss && x_order.has_tiered;
+    const bool is_usable = point->figures.segments > 0 &&
+                           point->figures.start <= x_order.start_offset &&
+                           (log.config().is_tiered() || log.has_remote_part());
+    x_result.has_tier = true;
+    x_result.tier = {point->committed.epoch,
+                     point->committed.number,
+                     static_cast<std::int64_t>(point->committed.nonce),
+                     point->has_manifest,
+                     is_usable ? point->figures.end : 0,
+                     point->figures.last_epoch};
+    x_result.reached = std::max(x_result.reached, x_result.tier.end_offset);
+    return {};
+}
+
+Job<Chunk> RangeUpload::read_next() {
+    log::PartitionLog& log = CO_TRY(led())->log();
+    const bool is_first = x_result.reached == x_order.from;
+    if (x_result.reached < std::min(log.ends().first_segment, x_order.to)) {
+        co_return fail(Errc::not_found,
+                       fmt::format("the records below offset {} left the disk before their upload",
+                                   log.ends().first_segment));
+    }
+    auto chunk = co_await read_chunk(
+        log, {.offset = x_result.reached,
+              .end_offset = std::max(x_order.to, x_result.reached),
+              .last_crc =
+                  is_first && x_order.has_last_crc ? std::optional(x_order.last_crc) : std::nullopt,
+              .continues = is_first && x_order.has_last_epoch,
+              .may_be_compacted = log.config().cleanup_compact || horizon_of(log) > 0 ||
+                                  log.config().mirror != log::MirrorRole::none});
+    CO_TRY(led());
+    co_return chunk;
+}
+
+// Returns only the errors of the store.
+Job<> RangeUpload::upload_chunks() {
+    using enum PieceWriter::Place;
+    while (x_result.reached < x_order.to) {
+        const auto chunk = co_await read_next();
+        if (!chunk || chunk->is_diverged) {
+            x_result.problem = chunk ? "" : chunk.error().message;
+            x_result.is_diverged = chunk.has_value();
+            x_result.common_epoch = INT32_MAX;
+            x_result.common_end = x_order.from - 1;
+            break;
+        }
+        const bool is_large = chunk->batches.size() >= archive::kLargePieceBytes ||
+                              chunk->end_offset < x_order.to || !x_result.pieces.empty();
+        if (!chunk->batches.empty()) {
+            const auto place = is_large ? alone : x_order.is_shared ? with_any : with_its_topic;
+            x_result.pieces.push_back(
+                CO_TRY(co_await x_writer.add(x_order.topic_id, x_result.reached, *chunk, place)));
+        }
+        x_result.reached = chunk->end_offset;
+        x_result.has_gaps |= chunk->has_gaps;
+        if (x_context.loop().now() >= x_deadline) {
+            break;
+        }
+    }
+    co_return {};
+}
+
+// A compaction between two reads of a range would make the first one useless.
+void RangeUpload::limit_cleaner(log::PartitionLog& log,
+                                const log::CompactionWatch::Limit& before) const {
+    const bool is_finished = x_result.reached >= x_order.to && !x_order.stops_cleaner;
+    const std::int64_t earlier = before.end_offset == log::kNoLimit ? 0 : before.end_offset;
+    const std::int64_t end = x_order.is_rewrite ? std::max(x_order.to, earlier) : x_order.to;
+    log.compactions().limit =
+        x_result.problem.empty()
+            ? log::CompactionWatch::Limit{is_finished ? end : 0,
+                                          x_context.now_ms() + kCleanerLimitMillis}
+            : before;
+}
+
+Job<UploadResult> RangeUpload::run() {
+    const auto partition = led();
+    if (!partition) {
+        co_return UploadResult{.problem = partition.error().message};
+    }
+    if (note_divergence((*partition)->log(), x_order, x_result)) {
+        co_return x_result;
+    }
+    if (const Status passed = x_order.is_rewrite ? Status() : pass_tiered(**partition); !passed) {
+        co_return UploadResult{.problem = passed.error().message};
+    }
+    if (x_result.is_diverged) {
+        co_return x_result;
+    }
+    const auto before = std::exchange((*partition)->log().compactions().limit,
+                                      {0, x_context.now_ms() + kCleanerLimitMillis});
+    const Status stored = co_await upload_chunks();
+    if (const auto after = led(); after && stored) {
+        log::PartitionLog& log = (*after)->log();
+        limit_cleaner(log, before);
+        x_result.horizon = horizon_of(log);
+        x_result.read_by = {x_order.leader_epoch, compaction_count(log, x_context.loop().random())};
+    } else if (after) {
+        (*after)->log().compactions().limit = before;
+    } else {
+        x_result.problem = after.error().message;
+    }
+    CO_TRY(stored);
+    co_return std::move(x_result);
+}
+
+}  // namespace
+
+Job<kafka::UploadResults> upload_ranges(BackupContext& context, archive::Backup backup,
+                                        kafka::UploadOrders orders) {
+    const Instant deadline = context.loop().now() + 1ms * orders.time_ms;
+    PieceWriter writer(context, std::move(backup), orders.birth);
+    kafka::UploadResults all;
+    for (const UploadOrder& order : orders.orders) {
+        RangeUpload upload(context, writer, order, deadline);
+        all.results.push_back(CO_TRY(co_await upload.run()));
+        if (context.loop().now() >= deadline) {
+            break;
+        }
+    }
+    CO_TRY(co_await writer.finish());
+    co_return all;
+}
+
+}  // namespace millrace::broker::backup

@@ -1,2 +1,0 @@
-list(APPEND MILLRACE_OPTIMISATION millrace_lightly_optimised)
-millrace_module(LINK lib_base lib_wire lib_runtime lib_kafka lib_object_store broker_log PRIVATE_LINK nlohmann_json::nlohmann_json)

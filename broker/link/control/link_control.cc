@@ -1,0 +1,218 @@
+#include "broker/link/control/link_control.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/log.h"
+
+namespace millrace::broker::link {
+namespace {
+
+constexpr Duration kCommitTimeout = 15s;
+// Reports are collected less often from many partitions, unless somebody waits for them.
+constexpr Duration kPollInterval = 1s;
+constexpr Duration kPollIntervalPerPartition = 500us;
+constexpr Duration kPollIntervalMax = 3500ms;  // older reports would give no lag
+constexpr Duration kHurriedPollInterval = 100ms;
+constexpr Duration kAwaitedPollInterval = 20ms;
+// The client that waits for a check has a time-out of its own.
+constexpr Duration kCheckTimeMax = 15s;
+
+}  // namespace
+
+LinkControl::LinkControl(const Parts& parts)
+    : x_sources(parts.sources),
+      x_reports(parts.services, parts.peers),
+      x_brokers(api::with_timeouts(parts.peers, kCommitTimeout), "link-offsets"),
+      x_controls{parts.peers.runtime, parts.services, parts.records, parts.store,
+                 parts.writer,        x_reports,      x_brokers,     parts.check_epoch_floor} {
+    links_changed();
+}
+
+LinkControl::~LinkControl() {
+    x_controls.runtime.loop.cancel(x_timer);
+}
+
+// A runner may be calling, so none is destroyed here.
+void LinkControl::links_changed() {
+    for (auto& [name, running] : x_running) {
+        const auto link = x_sources.all().find(name);
+        if (link != x_sources.all().end() && link->second.generation == running.generation) {
+            running.runner->set_record(link->second.record);
+        }
+    }
+    poll_in({});
+}
+
+void LinkControl::follow_links() {
+    std::erase_if(x_running, [this](const auto& entry) {
+        const auto link = x_sources.all().find(entry.first);
+        return link == x_sources.all().end() || link->second.generation != entry.second.generation;
+    });
+    for (const auto& [name, link] : x_sources.all()) {
+        if (x_running.contains(name)) {
+            continue;
+        }
+        // The topics of a link with unusable settings can still be failed over.
+        Result<LinkSettings> settings = read_link_settings(link.record.settings);
+        const LinkSettings none{.source = {}, .topics = *kafka::JavaPattern::compile("")};
+        x_running[name] = {link.generation,
+                           std::make_unique<LinkRunner>(x_controls, name, link.record,
+                                                        settings.value_or(none), link.source)};
+        if (link.needs_old_secret && link.source) {
+            renew_secrets(name, link.record);
+        }
+    }
+}
+
+void LinkControl::renew_secrets(const std::string& name, const LinkRecord& record) {
+    const Config& config = x_controls.services.config.in_force();
+    const auto plain = decrypt_secrets(config, record.settings);
+    const auto renewed = plain ? encrypt_secrets(config, plain->values) : fail(plain.error());
+    const auto edit = [name, before = record.settings, renewed](LinkRecords& links) -> Status {
+        if (const auto link = links.find(name);
+            link != links.end() && link->second.settings == before) {
+            link->second.settings = TRY(Result<SettingMap>(renewed));
+        }
+        return {};
+    };
+    x_controls.store.change(edit, [name](const Status& stored) {
+        if (stored) {
+            log_info("link",
+                     "the secrets of the link {} are stored under password.encoder.secret now",
+                     name);
+        } else {
+            log_warning("link", "the link {} still needs password.encoder.old.secret: {}", name,
+                        stored.error().message);
+        }
+    });
+}
+
+void LinkControl::poll_in(Duration pause) {
+    runtime::Loop& loop = x_controls.runtime.loop;
+    const Instant due = std::max(loop.now() + pause, x_polled_at + kAwaitedPollInterval);
+    if (due >= x_poll_due) {
+        return;
+    }
+    x_poll_due = due;
+    loop.cancel(x_timer);
+    if (!x_is_polling) {
+        x_timer = loop.run_at(due, [this] { poll(); });
+    }
+}
+
+void LinkControl::poll() {
+    x_is_polling = true;
+    x_poll_due = Instant{Duration::max()};
+    const auto take = [this, waiting = std::exchange(x_waiting, {})] {
+        follow_links();
+        for (const auto& then : waiting) {
+            then();
+        }
+        bool is_changing = false;
+        for (auto& [name, running] : x_running) {
+            is_changing |= running.runner->step();
+        }
+        x_is_polling = false;
+        x_polled_at = x_controls.runtime.loop.now();
+        const Instant asked = std::exchange(x_poll_due, Instant{Duration::max()});
+        const auto partitions = static_cast<std::int64_t>(x_reports.partition_count());
+        const Duration usual =
+            std::clamp(kPollIntervalPerPartition * partitions, kPollInterval, kPollIntervalMax);
+        if (asked < x_poll_due || !x_running.empty()) {
+            poll_in(std::min(asked - x_polled_at, is_changing ? kHurriedPollInterval : usual));
+        }
+    };
+    // Brokers of other releases close the connection at the question.
+    if (x_sources.all().empty()) {
+        take();
+    } else {
+        x_reports.poll(x_life.guard(take));
+    }
+}
+
+void LinkControl::with_reports(std::function<void()> then) {
+    x_waiting.push_back(std::move(then));
+    poll_in({});
+}
+
+Result<LinkRunner*> LinkControl::runner_of(const std::string& name) const {
+    const auto found = x_running.find(name);
+    if (found == x_running.end()) {
+        return fail(Errc::not_found, fmt::format("there is no link {:.100}", name));
+    }
+    return found->second.runner.get();
+}
+
+void LinkControl::alter(const kafka::AlterLinkRequest& request, const Outcome& then) {
+    const auto action = static_cast<kafka::LinkAction>(request.action);
+    if (action == kafka::LinkAction::create || action == kafka::LinkAction::update) {
+        x_setup.run(request, then);
+        return;
+    }
+    const Outcome finish = x_life.guard([this, name = request.name, then](const auto& outcome) {
+        if (const auto runner = runner_of(name); runner && outcome) {
+            (*runner)->hurry();
+        }
+        poll_in({});
+        then(outcome);
+    });
+    with_reports([this, request, finish] {
+        const auto runner = runner_of(request.name);
+        runner ? carry_out((*runner)->context(), request, finish) : finish(fail(runner.error()));
+    });
+}
+
+std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
+    std::vector<LinkStatus> links;
+    links.reserve(x_running.size());
+    for (const auto& [name, running] : x_running) {
+        links.push_back(running.runner->status(with_partitions));
+    }
+    return links;
+}
+
+void LinkControl::describe(const kafka::DescribeLinksRequest& request,
+                           const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
+    with_reports([this, request, then] {
+        const auto named = runner_of(request.name);
+        if (!request.name.empty() && !named) {
+            then(fail(named.error()));
+            return;
+        }
+        std::vector<LinkStatus> links = named
+                                            ? std::vector{(*named)->status(request.with_partitions)}
+                                            : snapshot(request.with_partitions);
+        request.with_check ? add_findings(std::move(links), then) : then(std::move(links));
+    });
+}
+
+void LinkControl::add_findings(std::vector<LinkStatus> links,
+                               const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
+    const auto all = std::make_shared<std::vector<LinkStatus>>(std::move(links));
+    runtime::Loop& loop = x_controls.runtime.loop;
+    runtime::CountDown checks;
+    for (LinkStatus& link : *all) {
+        link.findings = findings_in(link);
+        const auto done = std::make_shared<std::function<void()>>(checks.add());
+        const auto take = [all, &link, done](const Findings& findings) {
+            if (*done) {
+                link.findings.insert(link.findings.end(), findings.begin(), findings.end());
+                std::exchange(*done, nullptr)();
+            }
+        };
+        if (has_ended(link.state)) {
+            take({});
+            continue;
+        }
+        loop.run_after(kCheckTimeMax, x_life.guard([take] {
+            take({{"source", true,
+                   fmt::format("the source has not answered within {} s", kCheckTimeMax / 1s)}});
+        }));
+        (*runner_of(link.name))->check(take);
+    }
+    std::move(checks).wait([all, then] { then(std::move(*all)); });
+}
+
+}  // namespace millrace::broker::link

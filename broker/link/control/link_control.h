@@ -1,0 +1,69 @@
+// The controller's part in all links. It exists while this broker is the controller and has work
+// for it, and keeps nothing that a successor would need.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "broker/link/control/link_orders.h"
+#include "broker/link/control/link_runner.h"
+#include "broker/link/model/link_sources.h"
+
+namespace millrace::broker::link {
+
+class LinkControl {
+ public:
+    // They outlive this object.
+    struct Parts {
+        api::Peers peers;
+        api::Services& services;
+        const mirror::MirrorRecords& records;
+        LinkStore& store;
+        MirrorWriter& writer;
+        const LinkSources& sources;
+        std::function<void(const std::string& topic)> check_epoch_floor;
+    };
+
+    explicit LinkControl(const Parts& parts);
+    ~LinkControl();
+    LinkControl(const LinkControl&) = delete;
+    LinkControl& operator=(const LinkControl&) = delete;
+
+    void links_changed();
+    // Both drop `then` if this object is destroyed before.
+    void alter(const kafka::AlterLinkRequest& request, const Outcome& then);
+    void describe(const kafka::DescribeLinksRequest& request,
+                  const std::function<void(Result<std::vector<LinkStatus>>)>& then);
+    std::vector<LinkStatus> snapshot(bool with_partitions) const;
+
+ private:
+    struct Running {
+        std::uint64_t generation = 0;  // of its source
+        std::unique_ptr<LinkRunner> runner;
+    };
+
+    void follow_links();
+    void renew_secrets(const std::string& name, const LinkRecord& record);
+    void poll_in(Duration pause);
+    void poll();
+    // Runs `then` once the brokers have reported.
+    void with_reports(std::function<void()> then);
+    Result<LinkRunner*> runner_of(const std::string& name) const;
+    void add_findings(std::vector<LinkStatus> links,
+                      const std::function<void(Result<std::vector<LinkStatus>>)>& then);
+
+    const LinkSources& x_sources;
+    MirrorReports x_reports;
+    api::BrokerClients x_brokers;
+    Controls x_controls;
+    LinkSetup x_setup{x_controls};
+    std::map<std::string, Running> x_running;
+    std::vector<std::function<void()>> x_waiting;  // for the next reports
+    bool x_is_polling = false;
+    Instant x_polled_at{};
+    Instant x_poll_due{Duration::max()};
+    runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::broker::link

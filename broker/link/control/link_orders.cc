@@ -1,0 +1,294 @@
+#include "broker/link/control/link_orders.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/link/copy/chore.h"
+#include "broker/link/model/topic_status.h"
+
+namespace millrace::broker::link {
+namespace {
+
+using kafka::LinkAction;
+using kafka::LinkRemedy;
+using mirror::Phase;
+using mirror::StopCause;
+
+constexpr Duration kMetadataAgeMax = 5s;
+
+// What an order changes, in this order.
+struct OrderPlan {
+    std::function<void(LinkRecord&)> change_link = nullptr;
+    std::vector<MirrorWriter::Change> writes = {};
+    std::vector<std::string> deleted_topics = {};
+    bool deletes_link = false;
+    std::vector<std::string> concerned = {};
+
+    void write(const MirrorTopic& topic, NextRecord next) {
+        if (next) {
+            writes.push_back({topic.name, topic.record->revision, std::move(next)});
+        }
+    }
+};
+
+std::unexpected<Error> refuse_order(std::string why) {
+    return fail(Errc::invalid_argument, std::move(why));
+}
+
+// The name of a topic stands for that topic alone, although its dots would match others too.
+Result<std::vector<MirrorTopic>> chosen_topics(const LinkContext& link,
+                                               const std::string& pattern) {
+    std::vector<MirrorTopic> topics = link.topics();
+    if (pattern.empty()) {
+        return topics;
+    }
+    if (const auto named = std::ranges::find(topics, pattern, &MirrorTopic::name);
+        named != topics.end()) {
+        return std::vector{*named};
+    }
+    const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
+    std::erase_if(topics, [&](const MirrorTopic& topic) {
+        return !filter.matches(topic.name).value_or(false);
+    });
+    if (topics.empty()) {
+        return refuse_order(
+            fmt::format("no topic of the link {} matches {:.300}", link.name, pattern));
+    }
+    return topics;
+}
+
+std::optional<std::pair<std::int32_t, mirror::Stop>> first_stop(const LinkContext& link,
+                                                                const MirrorTopic& topic) {
+    for (const PartitionFacts& partition : link.facts_of(topic).partitions) {
+        if (const mirror::Stop stop = partition.stop(*topic.record);
+            topic.record->fetches() && stop.cause != StopCause::none) {
+            return std::pair(partition.index, stop);
+        }
+    }
+    return std::nullopt;
+}
+
+Result<OrderPlan> plan_promotion(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                                 bool is_whole) {
+    if (link.record.is_paused && !link.record.is_closed()) {
+        return refuse_order(fmt::format(
+            "the link {0} is paused; run `millrace link resume {0}` first, or fail it over",
+            link.name));
+    }
+    OrderPlan plan;
+    for (const MirrorTopic& topic : topics) {
+        if (const auto stopped = first_stop(link, topic)) {
+            return refuse_order(fmt::format("{}-{} is stopped, so records may be missing. {}",
+                                            topic.name, stopped->first,
+                                            describe_stop(link.name, topic.name, stopped->second)));
+        }
+        if (topic.record->phase == Phase::rewinding && !is_whole) {
+            return fail(Errc::busy, fmt::format("the logs of {} are being changed", topic.name));
+        }
+        plan.concerned.push_back(topic.name);
+        plan.write(topic, is_whole ? std::nullopt : begin_promotion(*topic.record));
+    }
+    if (is_whole) {
+        plan.change_link = [](LinkRecord& record) {
+            record.phase = std::max(record.phase, LinkPhase::promoting);
+        };
+    }
+    return plan;
+}
+
+Result<OrderPlan> plan_failover(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                                bool is_whole) {
+    OrderPlan plan;
+    for (const MirrorTopic& topic : topics) {
+        if (topic.record->phase == Phase::rewinding && !is_whole) {
+            return fail(Errc::busy, fmt::format("the logs of {} are being changed", topic.name));
+        }
+        plan.concerned.push_back(topic.name);
+        plan.write(topic, is_whole ? std::nullopt
+                                   : begin_cut_over(*topic.record, link.facts_of(topic), true));
+    }
+    if (is_whole && (!link.record.is_closed() || link.has_fetching_topics())) {
+        plan.change_link = [](LinkRecord& record) { record.phase = LinkPhase::failed_over; };
+    }
+    return plan;
+}
+
+// The copy is deleted only if the link can be expected to create the topic again.
+Result<bool> is_copied_anew(const LinkContext& link, const MirrorTopic& topic) {
+    const auto stopped = first_stop(link, topic);
+    if (!stopped || stopped->second.cause == StopCause::own_records ||
+        topic.record->has_own_records()) {
+        return false;
+    }
+    if (link.record.is_closed() || !link.settings.takes_topic(topic.name) || !link.metadata ||
+        link.controls.runtime.loop.now() - link.metadata_at > kMetadataAgeMax ||
+        link.record.is_paused || link.metadata->topic(topic.name, {}) == nullptr ||
+        stopped->second.cause == StopCause::other_cluster) {
+        return refuse_order(fmt::format(
+            "the link does not see {} at the source now, or may not copy it again, so its copy is "
+            "not deleted",
+            topic.name));
+    }
+    return true;
+}
+
+Result<OrderPlan> plan_resumption(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                                  bool is_whole, LinkRemedy remedy) {
+    if (remedy < LinkRemedy::none || remedy > LinkRemedy::copy_anew ||
+        (is_whole && remedy != LinkRemedy::none)) {
+        return refuse_order("a remedy changes records, so name its topics with --topics");
+    }
+    if (link.record.is_closed() && !link.has_fetching_topics()) {
+        return refuse_order(fmt::format("the link {} has ended, and cannot be resumed", link.name));
+    }
+    OrderPlan plan;
+    for (const MirrorTopic& topic : topics) {
+        const NextRecord next = resume(*topic.record, link.facts_of(topic), remedy);
+        if (remedy == LinkRemedy::copy_anew && TRY(is_copied_anew(link, topic))) {
+            plan.deleted_topics.push_back(topic.name);
+        } else if (!next) {
+            continue;
+        }
+        plan.concerned.push_back(topic.name);
+        plan.write(topic, next);
+    }
+    if (remedy != LinkRemedy::none && plan.concerned.empty()) {
+        return refuse_order(
+            fmt::format("no partition of these topics is stopped for a cause to which "
+                        "this remedy applies; see `millrace link status {}`",
+                        link.name));
+    }
+    plan.change_link = [is_whole](LinkRecord& record) {
+        record.is_paused = false;
+        if (is_whole && record.phase == LinkPhase::promoting) {
+            record.phase = LinkPhase::open;
+        }
+    };
+    return plan;
+}
+
+// The link is ended first, so that it creates no topic while it is being deleted.
+Result<OrderPlan> plan_deletion(const LinkContext& link, const std::vector<MirrorTopic>& topics) {
+    OrderPlan plan{.deletes_link = true};
+    std::vector<std::string> mirrors;
+    for (const MirrorTopic& topic : topics) {
+        if (topic.record->phase != Phase::promoted) {
+            mirrors.push_back(topic.name);
+        }
+        plan.concerned.push_back(topic.name);
+        plan.writes.push_back({topic.name, topic.record->revision, std::nullopt});
+    }
+    if (!mirrors.empty()) {
+        return refuse_order(fmt::format(
+            "the link {} still has mirror topics: {}. To keep them, promote the link or fail it over "
+            "first; to be rid of them, pause the link and delete them",
+            link.name, summary_of(mirrors)));
+    }
+    plan.change_link = [](LinkRecord& record) {
+        record.phase = std::max(record.phase, LinkPhase::promoted);
+    };
+    return plan;
+}
+
+Result<OrderPlan> plan_order(const LinkContext& link, const kafka::AlterLinkRequest& request) {
+    const auto action = static_cast<LinkAction>(request.action);
+    const bool is_whole = request.topics.empty();
+    if (!is_whole && (action == LinkAction::pause || action == LinkAction::remove)) {
+        return refuse_order("only a whole link can be paused or deleted");
+    }
+    const std::vector<MirrorTopic> topics = TRY(chosen_topics(link, request.topics));
+    if (action == LinkAction::pause) {
+        return OrderPlan{.change_link = [](LinkRecord& record) { record.is_paused = true; }};
+    }
+    if (action == LinkAction::resume) {
+        return plan_resumption(link, topics, is_whole, static_cast<LinkRemedy>(request.remedy));
+    }
+    if (action == LinkAction::promote) {
+        return plan_promotion(link, topics, is_whole);
+    }
+    if (action == LinkAction::failover) {
+        return plan_failover(link, topics, is_whole);
+    }
+    return action == LinkAction::remove ? plan_deletion(link, topics)
+                                        : refuse_order("this release does not know the action");
+}
+
+void delete_link(LinkStore& store, const std::string& name, const Done& then) {
+    Steps removals;
+    store.write_made(name, MadeKind::acls, {}, removals.add());
+    store.write_made(name, MadeKind::quotas, {}, removals.add());
+    std::move(removals).wait([&store, name, then](const Status& removed) {
+        const auto erase = [name](LinkRecords& links) {
+            links.erase(name);
+            return Status();
+        };
+        removed ? store.change(erase, then) : then(removed);
+    });
+}
+
+// An order that meets a changed record is repeated by the client.
+void change_topics(LinkStore& store, MirrorWriter& writer, api::Cluster& cluster,
+                   const std::string& name, const OrderPlan& plan, const Done& then) {
+    Steps changes;
+    for (const MirrorWriter::Change& write : plan.writes) {
+        writer.write(write, [done = changes.add()](const Status& written) {
+            done(written || written.error().code != Errc::conflict
+                     ? written
+                     : fail(Errc::busy, written.error().message));
+        });
+    }
+    if (!plan.deleted_topics.empty()) {
+        cluster.delete_topics(plan.deleted_topics, 0, [done = changes.add()](const auto& outcomes) {
+            const auto failed = std::ranges::find_if(
+                outcomes, [](const auto& one) { return one.error != kafka::ErrorCode::none; });
+            done(failed == outcomes.end()
+                     ? Status()
+                     : check_code(std::to_underlying(failed->error), failed->message));
+        });
+    }
+    std::move(changes).wait(
+        [&store, name, deletes = plan.deletes_link, then](const Status& changed) {
+            changed&& deletes ? delete_link(store, name, then) : then(changed);
+        });
+}
+
+}  // namespace
+
+void carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
+               const Outcome& then) {
+    Result<OrderPlan> plan = plan_order(link, request);
+    if (plan && !plan->deleted_topics.empty() &&
+        !link.controls.services.config.values().delete_topics) {
+        plan = refuse_order("a topic cannot be copied anew while delete.topic.enable is false");
+    }
+    if (!plan) {
+        then(fail(plan.error()));
+        return;
+    }
+    const Done finish = [then, concerned = plan->concerned](const Status& status) {
+        then(status ? Result<std::vector<std::string>>(concerned) : fail(status.error()));
+    };
+    const Controls& controls = link.controls;
+    const Done go_on = [&store = controls.store, &writer = controls.writer,
+                        &cluster = controls.services.cluster, name = link.name, plan = *plan,
+                        finish](const Status& stored) {
+        stored ? change_topics(store, writer, cluster, name, plan, finish) : finish(stored);
+    };
+    if (!plan->change_link) {
+        go_on({});
+        return;
+    }
+    controls.store.change(
+        [name = link.name, change = plan->change_link](LinkRecords& links) -> Status {
+            const auto found = links.find(name);
+            if (found == links.end()) {
+                return fail(Errc::not_found, fmt::format("there is no link {}", name));
+            }
+            change(found->second);
+            return {};
+        },
+        go_on);
+}
+
+}  // namespace millrace::broker::link

@@ -1,0 +1,12 @@
+// Carries out an administrator's order for a link that exists.
+#pragma once
+
+#include "broker/link/control/link_setup.h"
+
+namespace millrace::broker::link {
+
+// The reports must be recent. Nothing of the context is used after the call has returned.
+void carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
+               const Outcome& then);
+
+}  // namespace millrace::broker::link

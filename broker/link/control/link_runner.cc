@@ -1,0 +1,232 @@
+#include "broker/link/control/link_runner.h"
+
+#include <algorithm>
+
+#include "lib/base/limited_log.h"
+
+namespace millrace::broker::link {
+namespace {
+
+using mirror::Phase;
+
+constexpr Duration kSampleInterval = 1s;
+constexpr std::size_t kSamplesMax = 6;
+constexpr Duration kNoticeTimeMax = 5s;
+constexpr std::size_t kMissedMax = 16;  // topics that are watched at one time
+
+void log_change(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
+    for (const auto& [index, stop] : next.stops) {
+        if (!topic.record->stops.contains(index)) {
+            log_error("link", "{}-{} has stopped. {}", topic.name, index,
+                      describe_stop(next.link, topic.name, stop));
+        }
+    }
+    if (next.phase == Phase::promoted && topic.record->phase != Phase::promoted) {
+        log_info("link", "the topic {} of the link {} is {}; {} transactions were aborted",
+                 topic.name, next.link, next.is_failover ? "failed over" : "promoted",
+                 next.aborted_count);
+    }
+}
+
+}  // namespace
+
+LinkRunner::LinkRunner(const Controls& controls, std::string name, LinkRecord record,
+                       LinkSettings settings, const Result<mirror::Source>& source)
+    : x_link{controls, std::move(name), std::move(record), std::move(settings)} {
+    if (!source) {
+        x_source_problem = source.error().message;
+        return;
+    }
+    x_link.source =
+        std::make_unique<mirror::SourceClient>(controls.runtime, source->bootstrap, source->client);
+    x_work = std::make_unique<SourceWork>(x_link);
+}
+
+void LinkRunner::set_record(LinkRecord record) {
+    if (std::exchange(x_link.record, std::move(record)) != x_link.record && x_work != nullptr) {
+        x_work->follow_record();
+    }
+}
+
+void LinkRunner::hurry() {
+    if (x_work != nullptr) {
+        x_work->hurry();
+    }
+}
+
+// An order for the whole link is stored once, and reaches its topics here.
+NextRecord LinkRunner::next_record(const MirrorTopic& topic, const TopicFacts& facts) const {
+    NextRecord ordered;
+    if (x_link.record.phase == LinkPhase::failed_over) {
+        ordered = begin_cut_over(*topic.record, facts, true);
+    } else if (x_link.record.phase != LinkPhase::open) {
+        ordered = begin_promotion(*topic.record);
+    }
+    return ordered ? ordered : routine_step(*topic.record, facts);
+}
+
+// A write that fails is decided anew in the next step.
+void LinkRunner::write(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
+    x_link.controls.writer.write(
+        {topic.name, topic.record->revision, next},
+        [topic, next, &loop = x_link.controls.runtime.loop](const Status& written) {
+            if (written) {
+                log_change(topic, next);
+            } else if (written.error().code != Errc::conflict) {
+                log_limited(LogLevel::warning, "link", loop.now(),
+                            "cannot store the state of the mirror topic {}: {}", topic.name,
+                            written.error().message);
+            }
+        });
+}
+
+// A broker misses a record if its notice is deleted too early, as by a broker with a wrong clock.
+// Another write of the same record makes a new notice.
+bool LinkRunner::is_missed(const MirrorTopic& topic) {
+    const std::int64_t revision = topic.record->revision;
+    const Instant now = x_link.controls.runtime.loop.now();
+    if (!x_link.controls.reports.broker_behind(topic.name, revision)) {
+        x_missed.erase(topic.name);
+        return false;
+    }
+    const auto known = x_missed.find(topic.name);
+    if (known != x_missed.end() && known->second.first == revision) {
+        const bool is_overdue = now - known->second.second >= kNoticeTimeMax;
+        if (is_overdue) {
+            x_missed.erase(known);
+        }
+        return is_overdue;
+    }
+    if (known != x_missed.end() || x_missed.size() < kMissedMax) {
+        x_missed[topic.name] = {revision, now};
+    }
+    return false;
+}
+
+bool LinkRunner::step() {
+    std::erase_if(x_missed,
+                  [this](const auto& one) { return !x_link.controls.records.contains(one.first); });
+    bool is_changing = false;
+    std::vector<Ending> endings;
+    std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits;
+    for (const MirrorTopic& topic : x_link.topics()) {
+        const bool is_promoted = topic.record->phase == Phase::promoted;
+        is_changing |= !is_promoted && topic.record->phase != Phase::mirroring;
+        if (x_link.controls.writer.is_writing(topic.name)) {
+            continue;
+        }
+        if (is_missed(topic)) {
+            write(topic, *topic.record);
+            continue;
+        }
+        if (is_promoted) {
+            continue;
+        }
+        const TopicFacts facts = x_link.facts_of(topic);
+        if (facts.lowest_epoch < topic.record->epoch_floor) {
+            x_link.controls.check_epoch_floor(topic.name);
+        }
+        if (const auto ends = group_limits(*topic.record, facts)) {
+            endings.push_back({topic, after_group_limits(*topic.record, facts)});
+            for (const auto& [index, end] : *ends) {
+                limits.push_back({topic.name, index, end});
+            }
+        } else if (const NextRecord next = next_record(topic, facts)) {
+            write(topic, *next);
+            is_changing = true;
+        }
+    }
+    if (!endings.empty() && !x_is_lowering) {
+        end_phases(std::move(endings), limits);
+    }
+    take_sample();
+    return is_changing;
+}
+
+void LinkRunner::end_phases(std::vector<Ending> endings,
+                            const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits) {
+    x_is_lowering = true;
+    lower_group_offsets(x_link.controls, limits,
+                        x_life.guard([this, endings = std::move(endings)](const Status& lowered) {
+                            x_is_lowering = false;
+                            x_lowering_problem = lowered ? "" : lowered.error().message;
+                            for (const Ending& ending : lowered ? endings : std::vector<Ending>()) {
+                                write(ending.topic, ending.next);
+                            }
+                        }));
+}
+
+// The lag of a link that copies nothing is not needed, and costs time for each partition.
+void LinkRunner::take_sample() {
+    const Instant now = x_link.controls.runtime.loop.now();
+    if (!x_samples.empty() && now - x_samples.back().at < kSampleInterval) {
+        return;
+    }
+    const std::int64_t bytes = x_link.controls.reports.copied_bytes(x_link.name);
+    const bool has_copied = !x_samples.empty() && x_samples.back().copied_bytes != bytes;
+    x_samples.push_back({now, bytes, has_copied ? status(false).lag_records : -1});
+    if (x_samples.size() > kSamplesMax) {
+        x_samples.pop_front();
+    }
+}
+
+LinkStatus LinkRunner::status(bool with_partitions) const {
+    const Controls& controls = x_link.controls;
+    LinkStatus status{.name = x_link.name,
+                      .source_cluster_id = x_link.record.source_id(),
+                      .upstream_cluster_ids = x_link.record.upstream};
+    for (const auto& [name, value] : x_link.record.settings) {
+        status.settings.push_back({name, is_secret(name) ? std::nullopt : std::optional(value)});
+    }
+    TopicSurroundings around{
+        .link = x_link.record,
+        .awaited_by_drain = x_work == nullptr ? x_source_problem : x_work->drain().awaited(),
+        .awaited_by_groups = x_lowering_problem,
+        .with_partitions = with_partitions};
+    for (const MirrorTopic& topic : x_link.topics()) {
+        around.broker_behind = controls.reports.broker_behind(topic.name, topic.record->revision);
+        auto& shown = status.topics.emplace_back(
+            topic_status(topic.name, *topic.record,
+                         controls.reports.facts_of(topic.name, *topic.record), around));
+        shown.topic_id = controls.services.metadata.topic(topic.name)->id;
+        shown.late_records = x_work == nullptr ? -1 : x_work->late_records(topic.name);
+    }
+    status.problems = x_work == nullptr
+                          ? std::vector<LinkStatus::Problem>{{"source", x_source_problem}}
+                          : x_work->problems();
+    const bool has_source = status.problems.empty() || status.problems.front().kind != "source";
+    if (has_source && !x_link.record.is_paused && x_link.has_fetching_topics()) {
+        for (std::string& problem : controls.reports.problems_of(x_link.name)) {
+            status.problems.push_back({"brokers", std::move(problem)});
+        }
+    }
+    sum_up(status, x_link.record,
+           x_work != nullptr && x_work->topics().missing().empty() &&
+               ((has_source && !x_link.record.is_paused) || !status.topics.empty()));
+    const auto first = std::ranges::find_if(
+        x_samples, [](const Sample& sample) { return sample.lag_records >= 0; });
+    if (x_samples.size() > 1) {
+        status.bytes_per_second = (x_samples.back().copied_bytes - x_samples.front().copied_bytes) *
+                                  1000 / to_millis(x_samples.back().at - x_samples.front().at);
+    }
+    if (status.lag_records == 0) {
+        status.time_left_ms = 0;
+    } else if (status.lag_records > 0 && first != x_samples.end() &&
+               first->lag_records > status.lag_records) {
+        const double share = static_cast<double>(status.lag_records) /
+                             static_cast<double>(first->lag_records - status.lag_records);
+        const auto took = static_cast<double>(to_millis(controls.runtime.loop.now() - first->at));
+        status.time_left_ms = static_cast<std::int64_t>(std::min(share * took, 1e15));
+    }
+    return status;
+}
+
+void LinkRunner::check(const std::function<void(Findings)>& then) {
+    if (x_work == nullptr) {
+        then({{"source", true, x_source_problem}});
+    } else {
+        check_source(x_link, *x_work, then);
+    }
+}
+
+}  // namespace millrace::broker::link

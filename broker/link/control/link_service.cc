@@ -1,0 +1,268 @@
+#include "broker/link/control/link_service.h"
+
+#include <fmt/format.h>
+
+#include "broker/link/control/link_control.h"
+#include "broker/metadata/zk_paths.h"
+#include "broker/settings/topic_values.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::link {
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr std::size_t kOpenRequestsMax = 1000;
+constexpr std::size_t kMessageBytesMax = 4000;
+
+ErrorCode code_for(const Error& error) {
+    return error.code == Errc::not_found       ? ErrorCode::resource_not_found
+           : error.code == Errc::unsupported   ? ErrorCode::feature_update_failed
+           : error.code == Errc::busy          ? ErrorCode::request_timed_out
+           : error.code == Errc::shutting_down ? ErrorCode::not_controller
+                                               : ErrorCode::invalid_request;
+}
+
+template <class Response>
+Response refusal_for(const Error& error) {
+    return {.error_code = std::to_underlying(code_for(error)),
+            .error_message = error.message.substr(0, kMessageBytesMax)};
+}
+
+class BrokerLinks final : public LinkService {
+ public:
+    BrokerLinks(const api::Peers& peers, api::Services& services, Hooks hooks)
+        : x_peers(peers),
+          x_services(services),
+          x_hooks(std::move(hooks)),
+          x_mirrors(peers.runtime, services.replicas,
+                    [&services](const std::string& topic) {
+                        return services.metadata.partition_count(topic);
+                    }),
+          x_store([this] { links_changed(); }),
+          x_writer(x_store, services.cluster),
+          x_sources(peers.runtime, services.config,
+                    [this](const std::string& name) { source_changed(name); }) {
+        services.features.add(
+            {.feature = kafka::Feature::link,
+             .report = [this](kafka::Dependents& out) { report_dependents(out); }});
+    }
+
+    void attach(zk::Client& client, server::CoordinatorReads& reads) override {
+        x_store.attach(client, reads);
+    }
+    void detach() override {
+        resign();
+        x_store.detach();
+    }
+    void stop() override {
+        x_is_stopped = true;
+        detach();
+        x_mirrors.stop();
+    }
+
+    void controller_changed() override {
+        if (x_control != nullptr ? !can_manage() : !x_store.links().empty()) {
+            x_services.loop.post(x_life.guard([this] { (void)control(); }));
+        }
+    }
+
+    void settings_changed(const std::string& topic, const std::function<void()>& apply) override {
+        const std::string* stored = stored_record(topic);
+        const bool was_mirror = x_mirrors.records().contains(topic);
+        if (stored == nullptr) {
+            x_mirrors.set_record(topic, nullptr);
+        } else if (auto record = mirror::decode_mirror(*stored)) {
+            x_mirrors.set_record(topic, std::make_shared<mirror::MirrorRecord>(*std::move(record)));
+        } else {
+            log_error("link",
+                      "{} of the topic {} cannot be read: {}; the topic {} until it is corrected",
+                      settings::kMirrorSetting, topic, record.error().message,
+                      was_mirror ? "stays as it is" : "takes no writes");
+        }
+        apply();
+        if (was_mirror || stored != nullptr) {
+            x_mirrors.review(topic);
+        }
+    }
+
+    log::MirrorRole role_of(const std::string& topic) const override {
+        if (stored_record(topic) == nullptr) {
+            return log::MirrorRole::none;
+        }
+        const auto found = x_mirrors.records().find(topic);
+        return found == x_mirrors.records().end() ? log::MirrorRole::read_only
+                                                  : found->second->role();
+    }
+
+    std::int32_t epoch_floor(const std::string& topic) const override {
+        const auto found = x_mirrors.records().find(topic);
+        return found == x_mirrors.records().end() || stored_record(topic) == nullptr
+                   ? 0
+                   : found->second->epoch_floor;
+    }
+
+    bool is_mirror(const std::string& topic) const override {
+        return role_of(topic) != log::MirrorRole::none;
+    }
+
+    void leader_changed(replica::Partition& partition) override {
+        x_mirrors.leader_changed(partition);
+    }
+
+    // Nobody announces that the settings of a deleted topic are gone.
+    kafka::ReportMirrorsResponse report() override {
+        kafka::ReportMirrorsResponse response = x_mirrors.report();
+        for (auto& topic : response.topics) {
+            if (const controller::CachedTopic* known = x_services.metadata.topic(topic.name)) {
+                topic.topic_id = known->id;
+            } else if (stored_record(topic.name) == nullptr) {
+                x_mirrors.set_record(topic.name, nullptr);
+                x_mirrors.review(topic.name);
+            }
+        }
+        return response;
+    }
+
+    void alter(kafka::AlterLinkRequest request,
+               std::function<void(kafka::AlterLinkResponse)> then) override {
+        using Topics = std::vector<std::string>;
+        const auto answer = open_request<Topics>([then](Result<Topics> topics) {
+            then(topics ? kafka::AlterLinkResponse{.topics = *std::move(topics)}
+                        : refusal_for<kafka::AlterLinkResponse>(topics.error()));
+        });
+        const Result<LinkControl*> found = control();
+        found ? (*found)->alter(request, answer) : answer(fail(found.error()));
+    }
+
+    void describe(const kafka::DescribeLinksRequest& request,
+                  std::function<void(kafka::DescribeLinksResponse)> then) override {
+        using Statuses = std::vector<LinkStatus>;
+        const auto answer = open_request<Statuses>([then](Result<Statuses> links) {
+            then(links ? kafka::DescribeLinksResponse{.links = *std::move(links)}
+                       : refusal_for<kafka::DescribeLinksResponse>(links.error()));
+        });
+        const Result<LinkControl*> found = control();
+        found ? (*found)->describe(request, answer) : answer(fail(found.error()));
+    }
+
+    std::vector<LinkStatus> snapshot(bool with_partitions) const override {
+        return x_control == nullptr ? std::vector<LinkStatus>()
+                                    : x_control->snapshot(with_partitions);
+    }
+
+ private:
+    const std::string* stored_record(const std::string& topic) const {
+        const auto& config = x_services.cluster.config_of(controller::paths::topic_entity(topic));
+        const auto found = config.find(std::string(settings::kMirrorSetting));
+        return found == config.end() ? nullptr : &found->second;
+    }
+
+    // A controller that did not know all topics would create them again, or end a cut-over without them.
+    bool can_manage() const {
+        return !x_is_stopped && x_store.client() != nullptr && x_services.cluster.is_controller() &&
+               x_services.metadata.has_all_topics() &&
+               x_services.metadata.controller_id() == x_services.broker_id;
+    }
+
+    Result<LinkControl*> control() {
+        if (!can_manage()) {
+            resign();
+            return fail(Errc::shutting_down, "this broker is not the controller");
+        }
+        TRY(Status(x_store.status()));
+        if (x_open.size() > kOpenRequestsMax) {
+            return fail(Errc::busy, "too many requests about links are waiting");
+        }
+        if (x_control == nullptr) {
+            x_control = std::make_unique<LinkControl>(
+                LinkControl::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_writer,
+                                   x_sources, x_hooks.check_epoch_floor});
+        }
+        return x_control.get();
+    }
+
+    void resign() {
+        x_control.reset();
+        for (const auto& [number, refuse] : std::exchange(x_open, {})) {
+            refuse({Errc::shutting_down, "this broker is no longer the controller"});
+        }
+    }
+
+    // Returns a callback that passes the first result on. resign answers what LinkControl has dropped.
+    template <class T>
+    std::function<void(Result<T>)> open_request(const std::function<void(Result<T>)>& then) {
+        x_open[++x_requests] = [then](const Error& why) { then(fail(why)); };
+        return x_life.guard([this, number = x_requests, then](Result<T> result) {
+            if (x_open.erase(number) > 0) {
+                then(std::move(result));
+            }
+        });
+    }
+
+    void links_changed() {
+        if (x_store.is_used()) {
+            x_hooks.on_used();
+        }
+        x_sources.follow(x_store.links());
+        if (x_control != nullptr) {
+            x_control->links_changed();
+        }
+        controller_changed();
+    }
+
+    void source_changed(const std::string& name) {
+        const auto link = x_sources.all().find(name);
+        if (x_is_stopped || link == x_sources.all().end()) {
+            x_mirrors.remove_link(name);
+        } else {
+            x_mirrors.set_source(
+                name, link->second.record.is_paused ? fail(Errc::busy, "") : link->second.source);
+        }
+        if (x_control != nullptr) {
+            x_control->links_changed();
+        }
+    }
+
+    void report_dependents(kafka::Dependents& out) const {
+        if (!x_services.cluster.is_controller()) {
+            return;
+        }
+        if (!x_store.status()) {
+            out.unknown.add(x_store.status().error().message);
+        }
+        for (const auto& [name, link] : x_store.links()) {
+            out.clients.add(fmt::format("the link {} exists", name));
+        }
+        for (const auto& [topic, record] : x_mirrors.records()) {
+            if (!x_store.links().contains(record->link) && stored_record(topic) != nullptr) {
+                out.clients.add(
+                    fmt::format("the topic {} belongs to the link {}, which is gone; "
+                                "create that link again, or delete the topic",
+                                topic, record->link));
+            }
+        }
+    }
+
+    api::Peers x_peers;
+    api::Services& x_services;
+    Hooks x_hooks;
+    mirror::MirrorSet x_mirrors;
+    LinkStore x_store;
+    MirrorWriter x_writer;
+    LinkSources x_sources;
+    std::unique_ptr<LinkControl> x_control;  // null unless this broker is the controller
+    std::map<std::uint64_t, std::function<void(const Error&)>> x_open;  // requests, by their number
+    std::uint64_t x_requests = 0;
+    bool x_is_stopped = false;
+    runtime::Life x_life;
+};
+
+}  // namespace
+
+std::unique_ptr<LinkService> LinkService::make(const api::Peers& peers, api::Services& services,
+                                               Hooks hooks) {
+    return std::make_unique<BrokerLinks>(peers, services, std::move(hooks));
+}
+
+}  // namespace millrace::broker::link

@@ -1,0 +1,54 @@
+#include "broker/link/copy/link_context.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace millrace::broker::link {
+
+std::vector<MirrorTopic> topics_of(const Controls& controls, std::string_view link) {
+    std::vector<MirrorTopic> topics;
+    for (const auto& [name, record] : controls.records) {
+        if (record->link == link && controls.services.metadata.topic(name) != nullptr) {
+            topics.push_back({name, record});
+        }
+    }
+    return topics;
+}
+
+const mirror::SourceMetadata::Topic* LinkContext::at_source(const MirrorTopic& topic) const {
+    return metadata ? metadata->topic(topic.name, topic.record->source_topic_id) : nullptr;
+}
+
+bool LinkContext::has_fetching_topics() const {
+    return std::ranges::any_of(topics(),
+                               [](const MirrorTopic& topic) { return topic.record->fetches(); });
+}
+
+bool LinkContext::is_promoting() const {
+    return record.phase != LinkPhase::open ||
+           std::ranges::any_of(topics(), [](const MirrorTopic& topic) {
+               return topic.record->phase >= mirror::Phase::draining;
+           });
+}
+
+TopicFacts LinkContext::facts_of(const MirrorTopic& topic) const {
+    TopicFacts facts = controls.reports.facts_of(topic.name, *topic.record);
+    if (const auto* theirs = at_source(topic)) {
+        facts.source_epoch = theirs->highest_epoch();
+    }
+    return facts;
+}
+
+Status check_code(std::int16_t error_code, const std::optional<std::string>& message) {
+    const kafka::ErrorCode code = kafka::error_from_wire(error_code);
+    if (code == kafka::ErrorCode::none) {
+        return {};
+    }
+    return fail(
+        Errc::conflict,
+        fmt::format("{}: {:.300}", name_of(code),
+                    message && !message->empty() ? *message : std::string(message_of(code))));
+}
+
+}  // namespace millrace::broker::link

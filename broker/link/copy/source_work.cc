@@ -1,0 +1,127 @@
+#include "broker/link/copy/source_work.h"
+
+namespace millrace::broker::link {
+namespace {
+
+constexpr Duration kTopicsInterval = 2s;
+constexpr Duration kGroupsInterval = 1s;
+constexpr Duration kSettingsInterval = 5s;
+constexpr Duration kAfterChange = 200ms;
+constexpr Duration kDrainInterval = 200ms;
+constexpr std::string_view kTopicsChore = "topics";
+constexpr std::string_view kDrainChore = "promotion";
+
+}  // namespace
+
+SourceWork::SourceWork(LinkContext& link)
+    : x_link(link), x_acls(link, make_acl_grants(link)), x_quotas(link, make_quota_grants(link)) {
+    follow_record();
+}
+
+void SourceWork::start(std::string_view kind, Duration interval,
+                       const std::function<void(Done)>& round) {
+    x_chores.try_emplace(kind, x_link.controls.runtime.loop, interval, round);
+}
+
+void SourceWork::follow_record() {
+    if (x_link.record.is_paused) {
+        x_chores.clear();
+        x_source_problem.clear();
+        return;
+    }
+    start(kTopicsChore, kTopicsInterval, [this](const Done& then) { follow_topics(then); });
+    start(kDrainChore, kTopicsInterval, [this](const Done& then) { watch_drain(then); });
+    start("settings", kSettingsInterval, [this](const Done& then) { x_settings.run(then); });
+    start("groups", kGroupsInterval, [this](const Done& then) {
+        if (!x_link.has_fetching_topics()) {
+            then({});
+            return;
+        }
+        x_offsets.run(false, [then](const Result<OffsetCopy::Found>& found) {
+            then(found ? Status() : fail(found.error()));
+        });
+    });
+    for (const auto& [kind, is_wanted, grants] :
+         {std::tuple{"acls", x_link.settings.copies_acls, &x_acls},
+          std::tuple{"quotas", x_link.settings.copies_quotas, &x_quotas}}) {
+        if (is_wanted && !x_link.record.is_closed()) {
+            start(kind, kSettingsInterval, [grants](const Done& then) { grants->run(then); });
+        } else {
+            x_chores.erase(kind);
+        }
+    }
+}
+
+void SourceWork::hurry() {
+    for (auto& [kind, chore] : x_chores) {
+        chore.hurry();
+    }
+}
+
+// A link that has ended still looks for late records, and does not mind if the source is gone.
+void SourceWork::follow_topics(const Done& then) {
+    x_topics.read_metadata([this, then](const Status& read) {
+        const bool needs_source = !x_link.record.is_closed() || x_link.has_fetching_topics();
+        x_source_problem = read || !needs_source ? "" : read.error().message;
+        if (!read) {
+            then({});
+            return;
+        }
+        x_topics.run(x_life.guard([this, then](const Status& changed) {
+            if (const auto chore = x_chores.find(kTopicsChore);
+                chore != x_chores.end() && x_topics.has_changed() && changed) {
+                chore->second.hurry(kAfterChange);
+            }
+            count_late_records([then, changed](const Status&) { then(changed); });
+        }));
+    });
+}
+
+void SourceWork::watch_drain(const Done& then) {
+    if (x_drain.is_wanted()) {
+        x_chores.at(kDrainChore).hurry(kDrainInterval);
+    }
+    x_drain.run([then](const Status&) { then({}); });
+}
+
+void SourceWork::count_late_records(const Done& then) {
+    std::vector<MirrorTopic> topics = x_link.topics();
+    std::erase_if(topics, [this](const MirrorTopic& topic) {
+        return topic.record->phase != mirror::Phase::promoted || x_link.at_source(topic) == nullptr;
+    });
+    const auto count = [this, topics, then](const Result<Ends>& ends) {
+        x_late_records.clear();
+        for (const MirrorTopic& topic : ends ? topics : std::vector<MirrorTopic>()) {
+            std::int64_t& late = x_late_records[topic.name];
+            for (auto at = ends->lower_bound({topic.name, kafka::PartitionId(0)});
+                 at != ends->end() && at->first.topic == topic.name; ++at) {
+                const auto cut = topic.record->cut_overs.find(at->first.partition.value());
+                const std::int64_t copied =
+                    cut == topic.record->cut_overs.end() ? 0 : cut->second.offset;
+                late += std::clamp<std::int64_t>(at->second - copied, 0, INT64_MAX - late);
+            }
+        }
+        then({});
+    };
+    ask_source_ends(x_link, topics, mirror::SourceOffset::high_watermark, count);
+}
+
+std::int64_t SourceWork::late_records(const std::string& topic) const {
+    const auto found = x_late_records.find(topic);
+    return found == x_late_records.end() ? -1 : found->second;
+}
+
+std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() const {
+    if (!x_source_problem.empty()) {
+        return {{"source", x_source_problem}};
+    }
+    std::vector<kafka::DescribeLinksResponse::Link::Problem> problems;
+    for (const auto& [kind, chore] : x_chores) {
+        if (!chore.problem().empty()) {
+            problems.push_back({std::string(kind), chore.problem()});
+        }
+    }
+    return problems;
+}
+
+}  // namespace millrace::broker::link

@@ -1,0 +1,50 @@
+// All that the controller does at the source of one link.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "broker/link/copy/drain.h"
+#include "broker/link/copy/grant_copy.h"
+
+namespace millrace::broker::link {
+
+// The context has a source for as long as this object lives.
+class SourceWork {
+ public:
+    explicit SourceWork(LinkContext& link);
+
+    // Starts and ends the chores as the link's record asks.
+    void follow_record();
+    // Topics have begun to be promoted.
+    void hurry();
+
+    TopicCopy& topics() { return x_topics; }
+    const TopicCopy& topics() const { return x_topics; }
+    SettingsCopy& settings() { return x_settings; }
+    OffsetCopy& offsets() { return x_offsets; }
+    const Drain& drain() const { return x_drain; }
+    std::vector<kafka::DescribeLinksResponse::Link::Problem> problems() const;
+    // What the source has beyond the cut-over of a topic; -1 if that is not known.
+    std::int64_t late_records(const std::string& topic) const;
+
+ private:
+    void start(std::string_view kind, Duration interval, const std::function<void(Done)>& round);
+    void follow_topics(const Done& then);
+    void watch_drain(const Done& then);
+    void count_late_records(const Done& then);
+
+    LinkContext& x_link;
+    SettingsCopy x_settings{x_link};
+    TopicCopy x_topics{x_link, x_settings};
+    OffsetCopy x_offsets{x_link};
+    Drain x_drain{x_link, x_topics, x_settings, x_offsets};
+    GrantCopy x_acls;
+    GrantCopy x_quotas;
+    std::string x_source_problem;
+    std::map<std::string, std::int64_t> x_late_records;
+    std::map<std::string_view, Chore> x_chores;  // by the kind of their problems
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::broker::link

@@ -1,0 +1,46 @@
+// Follows the topics and partitions of the source: it creates them here, or turns the topics of a
+// reversed link into mirrors.
+#pragma once
+
+#include "broker/link/copy/settings_copy.h"
+#include "broker/link/model/topic_choice.h"
+
+namespace millrace::broker::link {
+
+// Gives no links for a source that has none or does not show them, unless they are needed.
+void ask_source_links(mirror::SourceClient& source, bool are_needed,
+                      const std::function<void(const Result<SourceLinks>&)>& then);
+
+class TopicCopy {
+ public:
+    TopicCopy(LinkContext& link, SettingsCopy& settings) : x_link(link), x_settings(settings) {}
+
+    // Reads the source's metadata into the context.
+    void read_metadata(const Done& then);
+    // Makes the changes that this metadata asks for.
+    void run(const Done& then);
+    // What the source was last seen with, and is not here yet. It is empty if nothing is missing.
+    std::string missing() const;
+    // The same for topics that match and cannot be copied.
+    std::string refused() const;
+    // Whether the last round has made a change, which the next one should check.
+    bool has_changed() const { return x_has_changed; }
+
+ private:
+    TopicChoice choose(const SourceLinks& source_links) const;
+    void add_partitions(const Done& then);
+    void take_topics(const SourceLinks& source_links, const Done& then);
+    void create_with_settings(const std::vector<std::string>& names, const Done& then);
+    void create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings,
+                const Done& then);
+    mirror::MirrorRecord fresh_record(const mirror::SourceMetadata::Topic& theirs) const;
+    std::int16_t replication_factor(const mirror::SourceMetadata::Topic& theirs) const;
+
+    LinkContext& x_link;
+    SettingsCopy& x_settings;
+    SettingsWait x_settings_wait;
+    SourceLinks x_source_links;  // the last that were read
+    bool x_has_changed = false;
+};
+
+}  // namespace millrace::broker::link

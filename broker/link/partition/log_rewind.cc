@@ -1,0 +1,194 @@
+#include "broker/link/partition/log_rewind.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/remote_part.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::mirror {
+namespace {
+
+constexpr std::uint32_t kSavedReadBytes = 1 << 20;
+constexpr std::uint64_t kSavedFileBytes = 64 << 20;
+constexpr Duration kRewindRetry = 1s;
+
+// A replica that has dropped such an offset cannot be cut there: it lacks the state of the producers.
+bool may_be_uploaded(const log::PartitionLog& log, std::int64_t offset) {
+    const auto remote = log.remote();
+    const auto uploaded = remote ? remote->figures() : std::nullopt;
+    return offset < log.local_start_offset() ||
+           (uploaded ? uploaded->segments > 0 && offset < uploaded->end
+                     : remote && !remote->has_followed_cut());
+}
+
+}  // namespace
+
+// A part of one segment that becomes a file. While it runs, only a read thread touches it.
+struct LogRewind::Piece {
+    std::string directory;
+    std::int64_t offset = 0;
+    std::unique_ptr<log::SpaceClaim> room;
+    // An error of the work itself would count as one of the log.
+    Status written = {};
+
+    Status copy(log::LogView& view) {
+        runtime::FileSystem& files = view.source().files;
+        std::unique_ptr<runtime::File> file;
+        const std::int64_t end = view.segments().end_offset();
+        offset = std::max(offset, view.segments().local_start_offset());
+        Bytes bytes;
+        for (std::uint64_t size = 0; written && offset < end && size < kSavedFileBytes;
+             size += bytes.size()) {
+            const log::ReadResult read = TRY(view.read_verified({.offset = offset,
+                                                                 .upper_bound = end,
+                                                                 .max_bytes = kSavedReadBytes,
+                                                                 .whole_batch_min = true}));
+            bytes.resize(read.size);
+            if (read.size > 0) {
+                TRY(read.file->read_at(read.position, bytes));
+                written = write(files, file, size, bytes);
+            }
+            offset = read.size > 0 ? read.end_offset : end;
+        }
+        if (written && file != nullptr) {
+            written = sync(files, *file);
+        }
+        return {};
+    }
+
+    Status write(runtime::FileSystem& files, std::unique_ptr<runtime::File>& file,
+                 std::uint64_t position, BytesView bytes) const {
+        TRY(room->spend(bytes.size()));
+        if (file == nullptr) {
+            TRY(files.make_directories(directory));
+            file = TRY(files.open(
+                runtime::join_path(directory, log::segment_file_name(offset, log::kLogSuffix)),
+                runtime::OpenMode::truncate));
+        }
+        return file->write_at(position, bytes);
+    }
+
+    Status sync(runtime::FileSystem& files, runtime::File& file) const {
+        TRY(file.sync_data());
+        TRY(files.sync_directory(directory));
+        return files.sync_directory(runtime::parent_of(directory));
+    }
+};
+
+LogRewind::LogRewind(runtime::Loop& loop, replica::ReplicaSet& replicas, kafka::TopicPartition id,
+                     const Rewind& order)
+    : x_loop(loop), x_replicas(replicas), x_id(std::move(id)), x_order(order) {}
+
+replica::Partition* LogRewind::led() const {
+    replica::Partition* partition = x_replicas.find(x_id);
+    return partition != nullptr && partition->leads() ? partition : nullptr;
+}
+
+void LogRewind::advance() {
+    replica::Partition* partition = led();
+    if (x_is_running || x_is_done || partition == nullptr || x_loop.now() < x_retry_at) {
+        return;
+    }
+    log::PartitionLog& log = partition->log();
+    x_is_running = true;
+    if (x_order.restarts) {
+        finish(log.log_end_offset() < x_order.offset
+                   ? log.truncate_fully_and_start_at(x_order.offset)
+                   : Status());
+        return;
+    }
+    if (x_new_end < 0) {
+        const log::EpochEnd epoch = log.end_of_epoch(x_order.epoch);
+        x_new_end = std::min({x_order.offset, log.log_end_offset(),
+                              epoch.end_offset < 0 ? INT64_MAX : epoch.end_offset});
+        x_saved_end = x_common_end = x_new_end;
+    }
+    // Compaction may have removed values because of records or commit markers behind the cut. The
+    // transactions of those markers are known only after the cut.
+    const bool lacks_values = x_new_end < log.log_end_offset()
+                                  ? log.cleaned_to().value_or(0) > x_new_end
+                                  : log.first_reopened_offset().has_value();
+    if (x_new_end > log.log_start_offset() && lacks_values) {
+        x_saved_end = x_new_end = log.log_start_offset();
+        x_directory.clear();
+    }
+    if (x_new_end > log.log_start_offset() && may_be_uploaded(log, x_new_end)) {
+        finish(
+            fail(Errc::unsupported,
+                 fmt::format("offset {} may be only in the bucket; set remote.storage.enable="
+                             "false on the topic, and the change goes on when its records are back",
+                             x_new_end)));
+        return;
+    }
+    x_saved_end = std::max(x_saved_end, log.local_start_offset());
+    if (x_saved_end < log.log_end_offset()) {
+        save_piece(log);
+    } else {
+        cut(log);
+    }
+}
+
+void LogRewind::save_piece(log::PartitionLog& log) {
+    if (x_directory.empty()) {
+        x_directory =
+            runtime::join_path(runtime::parent_of(log.directory()),
+                               log::stray_folder_name(x_id, kafka::Uuid::make(x_loop.random())));
+    }
+    const double share = static_cast<double>(log.log_end_offset() - x_saved_end) /
+                         static_cast<double>(log.log_end_offset() - log.local_start_offset());
+    const auto piece = std::make_shared<Piece>(
+        x_directory, x_saved_end, std::make_unique<log::SpaceClaim>(log.gate().space()));
+    // The share is an estimate of this piece and all later ones.
+    piece->written =
+        piece->room->ask(static_cast<std::uint64_t>(share * static_cast<double>(log.size_bytes())));
+    log.look_up(
+        {.first_offset = x_saved_end, .last_offset = x_saved_end, .is_large = true},
+        [piece](log::LogView& view) { return piece->copy(view); },
+        x_life.guard([this, piece](const Status& read) {
+            if (!read || !piece->written) {
+                finish(read ? piece->written : read);
+                return;
+            }
+            x_saved_end = piece->offset;
+            x_is_running = false;
+            advance();
+        }));
+}
+
+void LogRewind::cut(log::PartitionLog& log) {
+    log.truncate_to(x_new_end, x_life.guard([this, end = log.log_end_offset()](const Status& done) {
+        if (done && x_new_end < end) {
+            log_warning("link", "{}: cut from {} to {} on an order; the records are in {}",
+                        x_id.to_string(), end, x_new_end, x_directory);
+        }
+        if (replica::Partition* partition = led();
+            done && partition != nullptr && partition->log().first_reopened_offset()) {
+            x_is_running = false;
+            advance();
+        } else {
+            finish(done);
+        }
+    }));
+}
+
+void LogRewind::finish(const Status& status) {
+    x_is_running = false;
+    replica::Partition* partition = led();
+    // The source may use the epochs of the tail again, so the bucket must drop it first.
+    const auto remote = partition == nullptr ? nullptr : partition->log().remote();
+    x_is_done = status && partition != nullptr && (!remote || remote->has_followed_cut());
+    x_problem = status ? ""
+                       : fmt::format(
+                             "cannot change the log: {}; `millrace link resume` calls the "
+                             "change off",
+                             status.error().message);
+    x_retry_at = x_loop.now() + kRewindRetry;
+    if (x_is_done) {
+        partition->lead_anew();
+    }
+}
+
+}  // namespace millrace::broker::mirror

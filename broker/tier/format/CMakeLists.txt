@@ -1,0 +1,2 @@
+list(APPEND MILLRACE_OPTIMISATION millrace_lightly_optimised)
+millrace_module(LINK lib_base lib_wire lib_runtime lib_jobs lib_kafka lib_object_store broker_log PRIVATE_LINK nlohmann_json::nlohmann_json)

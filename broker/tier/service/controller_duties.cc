@@ -1,0 +1,180 @@
+#include "broker/tier/service/controller_duties.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/api/call/backups.h"
+#include "broker/metadata/zk_paths.h"
+#include "broker/settings/topic_values.h"
+#include "lib/base/limited_log.h"
+#include "lib/kafka/topic_name.h"
+
+namespace millrace::broker::tier {
+namespace {
+
+constexpr Duration kControllerPassEvery = 2s;
+constexpr Duration kControllerRetry = 10s;
+constexpr std::int32_t kRaiseTimeoutMs = 10'000;
+
+}  // namespace
+
+// A controller that did not know all topics could not tell which of them are gone.
+bool ControllerDuties::is_in_charge() const {
+    return x_heads.knows_topics() && x_services.cluster.is_controller() &&
+           x_services.metadata.has_all_topics() &&
+           x_services.metadata.controller_id() == x_services.broker_id;
+}
+
+bool ControllerDuties::is_tiered(const std::string& topic) const {
+    const auto& own = x_services.cluster.config_of(controller::paths::topic_entity(topic));
+    return own.contains("remote.storage.enable") && !kafka::is_internal_topic(topic) &&
+           settings::with_own(x_services.config.values().topics, own).log.is_tiered();
+}
+
+void ControllerDuties::tick() {
+    if (!is_in_charge()) {
+        x_pass.clear();
+        x_deleted_since.clear();
+        return;
+    }
+    if (x_pass.size() > 0 || x_services.loop.now() < x_due) {
+        return;
+    }
+    x_pass.start(pass(), [this](const Status& status) {
+        const Duration interval = x_services.config.values().tier.task_interval;
+        x_due = x_services.loop.now() +
+                std::min(interval, status ? kControllerPassEvery : kControllerRetry);
+        const std::string before = std::exchange(x_problem, status ? "" : status.error().message);
+        if (!status && before != x_problem) {
+            log_limited(LogLevel::error, "tier", x_services.loop.now(), "{}", x_problem);
+        }
+    });
+}
+
+Job<> ControllerDuties::pass() {
+    Status result = co_await raise_level();
+    const std::set<kafka::Uuid> deleted = x_heads.deleted_topics();
+    std::erase_if(x_deleted_since,
+                  [&](const auto& noted) { return !deleted.contains(noted.first); });
+    for (const kafka::Uuid& id : deleted) {
+        x_deleted_since.try_emplace(id, x_services.loop.now());
+    }
+    for (const kafka::Uuid& id : deleted) {
+        const Status forgotten = co_await forget_topic(id);
+        result = result ? forgotten : result;
+    }
+    const std::set<kafka::Uuid> topics = x_heads.topics();
+    for (const kafka::Uuid& id : topics) {
+        const std::string* name = x_services.metadata.topic_name(id);
+        if (name == nullptr ? !deleted.contains(id) : !is_tiered(*name)) {
+            CO_TRY(co_await x_heads.remove_empty_topic(id));
+        }
+    }
+    co_return result;
+}
+
+Job<> ControllerDuties::raise_level() {
+    const auto& topics = x_services.metadata.topics();
+    if (x_store == nullptr || x_services.features.has(kafka::Feature::tier) ||
+        std::ranges::none_of(topics,
+                             [this](const auto& topic) { return is_tiered(topic.first); })) {
+        co_return {};
+    }
+    const kafka::FeatureInfo& info = kafka::info_of(kafka::Feature::tier);
+    kafka::UpdateFeaturesRequest request{.timeout_ms = kRaiseTimeoutMs};
+    request.feature_updates.push_back(
+        {.feature = std::string(info.name), .max_version_level = info.max_level});
+    const Status raised = co_await Answer<>([&](const auto& done) {
+        x_services.cluster.update_features(
+            request, [done](kafka::ErrorCode error, std::string why) {
+                why = why.empty() ? std::string(kafka::name_of(error)) : why;
+                done(error == kafka::ErrorCode::none ? Status() : fail(Errc::conflict, why));
+            });
+    });
+    co_return with_context(
+        fmt::format("tiered topics stay on the disks, because {} cannot be raised", info.name),
+        raised);
+}
+
+// The delay lets the last writes of the topic's leaders arrive.
+Job<> ControllerDuties::forget_topic(kafka::Uuid id) {
+    const settings::BrokerSettings& settings = x_services.config.values();
+    if (x_services.loop.now() - x_deleted_since[id] < settings.tier.delete_delay ||
+        x_services.metadata.topic_name(id) != nullptr) {
+        co_return {};
+    }
+    if (x_heads.topics().contains(id)) {
+        if (settings.topics.log.is_retention_held ||
+            (x_services.backups != nullptr && x_services.backups->may_need_topic(id))) {
+            co_return {};
+        }
+        CO_TRY(with_context(
+            fmt::format("cannot delete the objects of the deleted topic {}", id.to_string()),
+            co_await purge(id)));
+    }
+    co_return co_await x_heads.remove_deleted_topic(id);
+}
+
+// A token may not outlive the objects before it, so each round lists from the beginning.
+Job<> ControllerDuties::purge(kafka::Uuid id) {
+    if (x_store == nullptr) {
+        co_return fail(Errc::invalid_argument, "the controller has no millrace.bucket.url");
+    }
+    const std::string prefix = bucket::topic_prefix(x_services.cluster_id, id);
+    std::size_t count = 0;
+    for (std::string token;;) {
+        auto page = CO_TRY(co_await x_store->list(prefix, token));
+        if (page.objects.empty() && page.next.empty()) {
+            break;
+        }
+        token = page.objects.empty() ? page.next : "";
+        count += page.objects.size();
+        CO_TRY(co_await remove_objects(id, std::move(page)));
+    }
+    log_info("tier", "the {} objects of the deleted topic {} are deleted", count, id.to_string());
+    co_return {};
+}
+
+Job<> ControllerDuties::remove_objects(kafka::Uuid id, object_store::Listing page) {
+    const std::size_t topic_length = bucket::topic_prefix(x_services.cluster_id, id).size();
+    std::vector<std::string> keys;
+    for (const object_store::Object& object : page.objects) {
+        const std::string partition = object.key.substr(0, object.key.find('/', topic_length) + 1);
+        const auto name = bucket::parse_key(partition, object.key);
+        if (name && name->kind == bucket::ObjectKind::upload) {
+            CO_TRY(co_await x_store->remove(partition, {*name}));
+        } else if (keys.size() < object_store::kRemovedAtOnceMax) {
+            keys.push_back(object.key);
+        }
+    }
+    if (keys.empty()) {
+        co_return {};
+    }
+    co_return co_await Answer<>([&](const auto& done) { x_store->store().remove(keys, done); });
+}
+
+void ControllerDuties::report(kafka::Dependents& out) const {
+    if (!x_services.cluster.is_controller() || !x_heads.is_attached()) {
+        return;
+    }
+    if (!is_in_charge()) {
+        out.unknown.add("the controller has not read which topics are tiered");
+        return;
+    }
+    for (const auto& [name, topic] : x_services.metadata.topics()) {
+        if (is_tiered(name)) {
+            out.clients.add(fmt::format("the topic {} is tiered", name));
+        } else if (x_heads.topics().contains(topic.id)) {
+            out.leftovers.add(fmt::format("the topic {} still has objects in the bucket", name));
+        }
+    }
+    for (const kafka::Uuid& id : x_heads.deleted_topics()) {
+        if (x_heads.topics().contains(id)) {
+            out.leftovers.add(fmt::format("the deleted topic {} still has objects in the bucket",
+                                          id.to_string()));
+        }
+    }
+}
+
+}  // namespace millrace::broker::tier

@@ -1,0 +1,74 @@
+// The znodes of tiered storage: the heads of partitions, which change by compare-and-set, and the
+// list of topics, which a watch keeps current.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "broker/cluster/coordinator_reads.h"
+#include "broker/tier/format/head.h"
+#include "lib/jobs/turns.h"
+#include "lib/kafka/ids.h"
+#include "lib/zk/client.h"
+
+namespace millrace::broker::tier {
+
+struct PartitionKey {
+    kafka::TopicPartition id;
+    kafka::Uuid topic_id;
+};
+
+// All jobs fail with busy while the coordinators do not answer. A write may have happened then.
+class HeadStore {
+ public:
+    // Gets a default head if there is no znode. An error leaves the znode as it is.
+    using Edit = std::function<Status(bucket::Head&)>;
+
+    // Both references stay valid until detach.
+    void attach(zk::Client& client, server::CoordinatorReads& reads);
+    void detach();
+    bool is_attached() const { return x_client != nullptr; }
+
+    // False until the next two have been read in this session.
+    bool knows_topics() const { return x_knows_topics; }
+    const std::set<kafka::Uuid>& topics() const { return x_topics; }
+    // Those whose deletion the controller has noted.
+    const std::set<kafka::Uuid>& deleted_topics() const { return x_deleted_topics; }
+
+    // Nothing if there is no znode. Errors: also invalid_argument (it is damaged), unsupported.
+    Job<std::optional<bucket::Head>> read(PartitionKey key);
+    Job<bucket::Head> update(PartitionKey key, Edit edit);
+    // Errors: also conflict, if the head has another owner.
+    Job<> remove(PartitionKey key, bucket::Stamp owner);
+    // Does nothing if one of its partitions has a head.
+    Job<> remove_empty_topic(kafka::Uuid id);
+    // Removes its heads, and the note of its deletion last.
+    Job<> remove_deleted_topic(kafka::Uuid id);
+
+ private:
+    struct Stored {
+        std::optional<bucket::Head> head = std::nullopt;
+        std::int32_t version = 0;
+    };
+
+    void watch();
+    template <class T, class Call>
+    Answer<zk::Answer<T>> ask(Call call);
+    Job<Stored> read_stored(PartitionKey key);
+    Job<bool> create(std::string path, Bytes data);
+    Job<> remove_node(std::string path);
+
+    zk::Client* x_client = nullptr;
+    server::CoordinatorReads* x_reads = nullptr;
+    std::map<std::uint64_t, std::function<void()>> x_open;  // each fails one request
+    std::uint64_t x_requests = 0;
+    bool x_knows_topics = false;
+    std::set<kafka::Uuid> x_topics;
+    std::set<kafka::Uuid> x_deleted_topics;
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::broker::tier

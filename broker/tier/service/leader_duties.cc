@@ -1,0 +1,410 @@
+#include "broker/tier/service/leader_duties.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/log/partition/local_part.h"
+#include "broker/tier/format/head_rules.h"
+#include "broker/tier/service/segment_upload.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::tier {
+namespace {
+
+constexpr std::size_t kLineagesSetAsideMax = 16;
+// One commit takes several small segments.
+constexpr std::size_t kSegmentsPerCommitMax = 64;
+constexpr std::uint64_t kBytesPerCommitUsual = 64 << 20;
+
+// Where the next upload begins.
+std::int64_t pending_offset(const log::PartitionLog& log, const bucket::Lineage& lineage) {
+    return lineage.empty() ? log.log_start_offset() : lineage.end();
+}
+
+// After an unclean election, a leader may upload records that its predecessor had deleted. A replica
+// that returns must still learn of that deletion, or it would look for its records in vain.
+void keep_higher_start(bucket::Manifest& manifest, const log::PartitionLog& log) {
+    const bucket::Lineage& deleted = manifest.current;
+    if (deleted.empty() && deleted.start > log.log_start_offset() &&
+        !deleted.epochs.entries().empty() && log.config().mirror == log::MirrorRole::none &&
+        manifest.set_aside.size() < kLineagesSetAsideMax) {
+        manifest.set_aside.push_back(deleted);
+    }
+}
+
+bucket::Expiry expiry_of(const log::PartitionLog& log, WallTime now) {
+    const log::LogConfig& config = log.config();
+    const bool deletes = config.cleanup_delete && !config.is_retention_held;
+    return {now.millis, deletes ? config.retention_ms : -1, deletes ? config.retention_bytes : -1};
+}
+
+void keep_first_error(Status& first, Status next) {
+    if (first) {
+        first = std::move(next);
+    }
+}
+
+}  // namespace
+
+bool LeaderDuties::has_followed_cut(const log::PartitionLog& log) const {
+    return x_is_closed || x_followed_generation == log.generation();
+}
+
+bool LeaderDuties::is_urgent(const log::PartitionLog& log) const {
+    if (x_is_closed) {
+        return log.config().is_tiered();
+    }
+    if (!x_ledger.is_open() || !has_followed_cut(log)) {
+        return true;
+    }
+    const bucket::Lineage& lineage = x_ledger.manifest()->current;
+    return next_upload(log, lineage) ||
+           (!log.config().is_retention_held &&
+            (bucket::has_segment_below(lineage, log.log_start_offset()) ||
+             x_ledger.collection_due() <= x_catalog.context().now()));
+}
+
+Job<> LeaderDuties::pass() {
+    if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+        log.config().is_tiered() || log.has_remote_part()) {
+        x_is_closed = false;
+    } else if (!x_is_closed && !x_ledger.is_open()) {
+        CO_TRY(co_await x_catalog.read_head());
+        x_is_closed = !x_catalog.has_znode();
+    }
+    if (x_is_closed) {
+        co_return {};
+    }
+    if (const Status opened = co_await x_ledger.open(); !opened) {
+        expire_without_store();
+        co_return opened;
+    }
+    CO_TRY(co_await continue_from_bucket());
+    CO_TRY(co_await follow_log());
+    x_pass_result = co_await apply_retention();
+    const bool is_held = CO_TRY(x_ledger.led_log())->config().is_retention_held;
+    if (!is_held) {
+        keep_first_error(x_pass_result, co_await trim());
+    }
+    if (x_ledger.is_open()) {
+        keep_first_error(x_pass_result, co_await upload());
+    }
+    if (x_ledger.is_open() && !is_held) {
+        keep_first_error(x_pass_result, co_await x_ledger.collect());
+    }
+    if (x_ledger.is_open() && !is_held) {
+        keep_first_error(x_pass_result, co_await give_up());
+    }
+    co_return std::exchange(x_pass_result, {});
+}
+
+// Once all of the remote part has expired, the retention of the local segments takes over.
+void LeaderDuties::expire_without_store() const {
+    const auto log = x_ledger.led_log();
+    if (log && x_catalog.head_fits(**log) &&
+        expiry_of(**log, x_catalog.context().runtime.loop.wall_now())
+            .is_too_old(x_catalog.head()->newest_millis)) {
+        x_catalog.raise_start(x_catalog.head()->figures.end);
+    }
+}
+
+bool LeaderDuties::awaits_bucket() const {
+    const auto& head = x_catalog.head();
+    return !x_is_closed && (!head || head->owner.epoch != x_leader_epoch || head->figures.end > 0);
+}
+
+// A leader whose disk was replaced goes on behind the bucket, and not at offset 0. A mirror gets
+// its records from its source again.
+Job<> LeaderDuties::continue_from_bucket() {
+    const Shared<bucket::Manifest> manifest = x_ledger.manifest();
+    const bucket::Lineage& lineage = manifest->current;
+    if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+        log.log_end_offset() > 0 || lineage.end() == 0 ||
+        (log.config().mirror != log::MirrorRole::none &&
+         log.config().mirror != log::MirrorRole::restoring)) {
+        co_return {};
+    }
+    CO_TRY(co_await x_catalog.rely_on_bucket());
+    log::RemoteBase base{lineage.start, lineage.start, {}, log::encode_producer_snapshot({})};
+    if (const auto last = CO_TRY(co_await x_catalog.choose_base(lineage, lineage.end()))) {
+        base = {lineage.start, last->end_offset, lineage.epochs,
+                CO_TRY(co_await x_catalog.context().cache.state(x_catalog.place_of(*last)))};
+    }
+    log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+    if (log.log_end_offset() > 0) {
+        co_return {};
+    }
+    const std::int64_t end = base.end;
+    CO_TRY(log::start_above_remote(log, std::move(base)));
+    log.set_high_watermark(end);
+    const bool is_restored = log.config().mirror == log::MirrorRole::restoring;
+    if (!is_restored) {
+        log.begin_leader_epoch(x_leader_epoch);
+    }
+    CO_TRY(x_catalog.partition())->lead_anew();
+    if (is_restored) {
+        co_return {};
+    }
+    log_warning("tier",
+                "{} leads with an empty log, and goes on at offset {}, behind the records in the "
+                "bucket. Records that were never uploaded are lost",
+                x_catalog.key().id.to_string(), end);
+    co_return {};
+}
+
+// After an unclean election or the cut of a mirror, the bucket may have records that this log lacks.
+Job<> LeaderDuties::follow_log() {
+    const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+    const std::uint64_t generation = log.generation();
+    const Shared<bucket::Manifest> manifest = x_ledger.manifest();
+    const bucket::Lineage& best =
+        bucket::best_lineage(*manifest, log.epochs(), log.log_end_offset());
+    const std::int64_t agreed = bucket::agreed_end(best, log.epochs(), log.log_end_offset());
+    // Earlier leaders have deleted what lies below the start of the lineage.
+    std::int64_t start = best.empty() || agreed <= best.start
+                             ? std::min(best.start, log.local_start_offset())
+                             : best.start;
+    const std::int64_t expired =
+        std::min(bucket::expired_end(*manifest, log.epochs(), log.log_end_offset()),
+                 log.local_start_offset());
+    if (expired > agreed) {
+        start = std::max(start, expired);
+    }
+    x_catalog.raise_start(start);
+    if (log.log_start_offset() < start) {
+        co_return fail(Errc::conflict, "the high watermark is still below the start of the log");
+    }
+    if (&best != &manifest->current || (!best.empty() && agreed < best.end())) {
+        CO_TRY(co_await switch_lineage(manifest, best, agreed));
+    }
+    x_followed_generation = generation;
+    co_return {};
+}
+
+Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const bucket::Lineage& best,
+                                   std::int64_t agreed) {
+    const bool is_mirror = CO_TRY(x_ledger.led_log())->config().mirror != log::MirrorRole::none;
+    bucket::Manifest next{.current = best};
+    const SegmentRun page =
+        CO_TRY(co_await x_catalog.segments_of(bucket::page_at(best, agreed - 1)));
+    bucket::cut_back(next.current, agreed, page.segments);
+    const auto set_aside = [&](const bucket::Lineage& lineage) {
+        const bool has_nothing = &lineage == &manifest->current && lineage.empty();
+        if (!has_nothing && (&lineage != &best || agreed < best.end())) {
+            next.set_aside.push_back(lineage);
+            next.set_aside.back().may_return &= !is_mirror;
+        }
+    };
+    std::ranges::for_each(manifest->set_aside, set_aside);
+    set_aside(manifest->current);
+    if (next.set_aside.size() > kLineagesSetAsideMax) {
+        next.set_aside.erase(next.set_aside.begin());
+    }
+    CO_TRY(co_await x_ledger.commit(std::move(next), {}));
+    x_ledger.expect_orphans();
+    log_warning(
+        "tier",
+        "{}: the bucket had records up to offset {}, and this log shares them up to {}. The "
+        "others are set aside there until retention passes them",
+        x_catalog.key().id.to_string(), manifest->current.end(), agreed);
+    co_return {};
+}
+
+// Retention only raises the start of the log, which works while the store is down.
+Job<> LeaderDuties::apply_retention() {
+    const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+    const Shared<bucket::Manifest> manifest = x_ledger.manifest();
+    const bucket::Lineage& lineage = manifest->current;
+    bucket::Expiry expiry = expiry_of(log, x_catalog.context().runtime.loop.wall_now());
+    expiry.bytes_left = lineage.bytes() + log::tail_from(log, lineage.end()).bytes;
+    std::int64_t start = lineage.start;
+    const auto take = [&](const bucket::Extent& extent) {
+        const bool is_taken = expiry.take(extent);
+        start = is_taken ? extent.end_offset : start;
+        return is_taken;
+    };
+    bool goes_on = !lineage.empty();
+    Status result;
+    for (const bucket::PageEntry& page : lineage.pages) {
+        if (!goes_on || take(page)) {
+            continue;
+        }
+        goes_on = false;
+        if (expiry.is_due(page.first)) {
+            const auto run = co_await x_catalog.segments_of(&page);
+            goes_on = run && std::ranges::all_of(run->segments, take);
+            result = run ? Status() : fail(run.error());
+        }
+    }
+    if (goes_on) {
+        (void)std::ranges::all_of(lineage.recent, take);
+    }
+    if (start > lineage.start && start > CO_TRY(x_ledger.led_log())->log_start_offset()) {
+        log_info("tier", "{}: the records below offset {} are deleted by retention",
+                 x_catalog.key().id.to_string(), start);
+        x_catalog.raise_start(start);
+    }
+    co_return result;
+}
+
+Job<> LeaderDuties::trim_lineage(bucket::Lineage& lineage, std::int64_t start,
+                                 Ledger::Names& garbage) {
+    const SegmentRun page =
+        CO_TRY(co_await x_catalog.segments_of(bucket::page_inside(lineage, start)));
+    if (!lineage.pages.empty() && lineage.pages.front().end_offset <= start) {
+        x_ledger.expect_orphans();
+    }
+    for (const bucket::SegmentSpan segments :
+         {page.segments, bucket::SegmentSpan(lineage.recent)}) {
+        for (const bucket::RemoteSegment& segment : segments) {
+            if (segment.end_offset <= start) {
+                garbage.push_back(segment.name());
+            }
+        }
+    }
+    bucket::trim_front(lineage, start, page.segments);
+    co_return {};
+}
+
+// Takes the segments below the start of the log out of the manifest.
+Job<> LeaderDuties::trim() {
+    const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+    const std::int64_t start = log.log_start_offset();
+    const bucket::Expiry expiry = expiry_of(log, x_catalog.context().runtime.loop.wall_now());
+    const auto is_over = [&](const bucket::Lineage& lineage) {
+        return lineage.end() <= start || (lineage.empty() && !lineage.may_return);
+    };
+    const auto expires = [&](const bucket::Lineage& lineage) {
+        return !lineage.empty() && expiry.is_too_old(lineage.newest_millis());
+    };
+    const auto changes = [&](const bucket::Lineage& lineage) {
+        return is_over(lineage) || expires(lineage) || bucket::has_segment_below(lineage, start);
+    };
+    if (!bucket::has_segment_below(x_ledger.manifest()->current, start) &&
+        std::ranges::none_of(x_ledger.manifest()->set_aside, changes)) {
+        co_return {};
+    }
+    bucket::Manifest next = *x_ledger.manifest();
+    const bool shares_objects = !next.set_aside.empty();
+    for (bucket::Lineage& lineage : next.set_aside) {
+        if (expires(lineage)) {
+            lineage = {
+                .start = lineage.end(), .epochs = lineage.epochs, .may_return = lineage.may_return};
+        }
+    }
+    std::erase_if(next.set_aside, is_over);
+    Ledger::Names garbage;
+    CO_TRY(co_await trim_lineage(next.current, start, garbage));
+    for (bucket::Lineage& lineage : next.set_aside) {
+        CO_TRY(co_await trim_lineage(lineage, start, garbage));
+    }
+    if (shares_objects) {
+        garbage.clear();
+        x_ledger.expect_orphans();
+    }
+    co_return co_await x_ledger.commit(std::move(next), std::move(garbage));
+}
+
+Status LeaderDuties::check_no_gap() const {
+    const log::PartitionLog& log = *TRY(x_ledger.led_log());
+    const std::int64_t pending =
+        std::max(pending_offset(log, x_ledger.manifest()->current), log.log_start_offset());
+    if (pending >= log.local_start_offset()) {
+        return {};
+    }
+    return fail(Errc::not_found,
+                fmt::format("the offsets {} to {} are neither on this broker nor in the bucket {}. "
+                            "Correct millrace.bucket.url, make a replica that has them the leader, "
+                            "or give them up with kafka-delete-records.sh",
+                            pending, log.local_start_offset() - 1,
+                            x_catalog.context().store.store().name()));
+}
+
+std::optional<log::SegmentFacts> LeaderDuties::next_upload(const log::PartitionLog& log,
+                                                           const bucket::Lineage& lineage) const {
+    const std::int64_t offset = pending_offset(log, lineage);
+    const bool may_upload = log.config().is_tiered() && !log.config().is_copy_disabled &&
+                            log.config().mirror != log::MirrorRole::closed &&
+                            x_catalog.context().may_tier() && has_followed_cut(log) &&
+                            offset >= log.log_start_offset();
+    return may_upload ? log::uploadable_segment(log, offset) : std::nullopt;
+}
+
+Job<> LeaderDuties::upload_next(bucket::Lineage& lineage, Ledger::Names& garbage) {
+    const log::PartitionLog& before = *CO_TRY(x_ledger.led_log());
+    const SegmentExport::Source source{.topic = x_catalog.key().id.topic,
+                                       .facts = next_upload(before, lineage).value(),
+                                       .first_offset = pending_offset(before, lineage),
+                                       .generation = before.generation(),
+                                       .may_end_in_gap = before.cleaned_to().has_value()};
+    const log::LeaderEpochs epochs = before.epochs();
+    Counters& counters = x_catalog.counters();
+    ++counters.copy_requests;
+    const auto uploaded = co_await upload_segment(x_catalog, source, x_ledger.new_stamp());
+    if (!uploaded) {
+        counters.copy_errors += uploaded.error().code == Errc::conflict ? 0 : 1;
+        x_ledger.expect_orphans();
+        co_return with_context(
+            fmt::format("cannot upload the segment at offset {}", source.first_offset),
+            Status(fail(uploaded.error())));
+    }
+    const bucket::RemoteSegment& segment = uploaded->segment;
+    counters.copied_bytes += segment.bytes;
+    bucket::append_segment(lineage, segment, epochs);
+    if (uploaded->has_upload_mark) {
+        garbage.push_back({bucket::ObjectKind::upload, segment.stamp, segment.base_offset});
+    }
+    co_return {};
+}
+
+Job<> LeaderDuties::upload() {
+    CO_TRY(check_no_gap());
+    if (!next_upload(*CO_TRY(x_ledger.led_log()), x_ledger.manifest()->current)) {
+        co_return {};
+    }
+    Turns::Turn turn = CO_TRY(co_await x_catalog.context().copies.take());
+    bucket::Manifest next = *x_ledger.manifest();
+    keep_higher_start(next, *CO_TRY(x_ledger.led_log()));
+    const std::uint64_t bytes_max = next.current.bytes() + kBytesPerCommitUsual;
+    Ledger::Names garbage;
+    Status result;
+    std::size_t count = 0;
+    while (result && count < kSegmentsPerCommitMax && next.current.bytes() < bytes_max &&
+           next_upload(*CO_TRY(x_ledger.led_log()), next.current)) {
+        result = co_await upload_next(next.current, garbage);
+        count += result ? 1 : 0;
+    }
+    turn.reset();
+    if (count > 0 && !has_followed_cut(*CO_TRY(x_ledger.led_log()))) {
+        x_ledger.expect_orphans();
+    } else if (count > 0) {
+        keep_first_error(result, co_await x_ledger.commit(std::move(next), std::move(garbage)));
+    }
+    co_return result;
+}
+
+// Once tiering is off and no replica needs the bucket, the objects go, and then the head.
+Job<> LeaderDuties::give_up() {
+    if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+        log.config().is_tiered() || log.has_remote_part()) {
+        co_return {};
+    }
+    CO_TRY(co_await x_catalog.read_head());
+    const auto& replicas = CO_TRY(x_catalog.partition())->leadership().replicas;
+    if (!x_ledger.is_open() || !bucket::have_all_returned(*x_catalog.head(), replicas)) {
+        co_return {};
+    }
+    if (x_catalog.head()->has_manifest) {
+        log_info("tier", "{}: no replica needs the bucket any more, and its objects are deleted",
+                 x_catalog.key().id.to_string());
+        co_return co_await x_ledger.commit_nothing();
+    }
+    if (x_ledger.is_clean()) {
+        CO_TRY(co_await x_ledger.close());
+        x_is_closed = true;
+    }
+    co_return {};
+}
+
+}  // namespace millrace::broker::tier

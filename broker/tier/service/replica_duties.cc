@@ -1,0 +1,223 @@
+#include "broker/tier/service/replica_duties.h"
+
+#include <algorithm>
+
+#include "broker/log/partition/local_part.h"
+#include "broker/log/partition/returned_segment.h"
+#include "broker/tier/format/head_rules.h"
+#include "lib/base/log.h"
+
+namespace millrace::broker::tier {
+namespace {
+
+constexpr std::size_t kBlocksDownloadedAhead = 12;
+constexpr Duration kReliefInterval = 2s;
+
+std::unexpected<Error> no_head() {
+    return fail(Errc::conflict, "the partition has no manifest yet");
+}
+
+}  // namespace
+
+void ReplicaDuties::want_start(std::int64_t leader_start, std::int64_t leader_local_start) {
+    if (const auto partition = x_catalog.partition()) {
+        x_wanted_start = {(*partition)->leadership().leader_epoch, leader_start,
+                          leader_local_start};
+    }
+}
+
+bool ReplicaDuties::is_urgent(const log::PartitionLog& log) const {
+    const bool can_make_room =
+        log.config().is_tiered() && x_catalog.context().now() >= x_next_relief &&
+        log.gate().space()->level() != log::SpaceLevel::ample && log::has_local_excess(log);
+    return x_wanted_start || can_make_room ||
+           (!log.config().is_tiered() && (!x_has_left || log::is_marked_as_tiered(log)));
+}
+
+Job<> ReplicaDuties::pass() {
+    if (const auto wanted = std::exchange(x_wanted_start, std::nullopt)) {
+        Counters& counters = x_catalog.counters();
+        const Status started = co_await start_from_bucket(*wanted);
+        counters.follower_start_errors += started || started.error().code == Errc::conflict ? 0 : 1;
+        CO_TRY(with_context("cannot begin from the bucket", started));
+    }
+    if (!CO_TRY(x_catalog.log())->config().is_tiered()) {
+        co_return co_await leave_bucket();
+    }
+    x_has_left = false;
+    x_room.reset();
+    x_next_relief = x_catalog.context().now() + kReliefInterval;
+    co_return co_await apply_local_retention();
+}
+
+// The leader may not have made the manifest fit its log yet. The next fetch then finds the
+// divergence by its epoch, and the log begins again.
+Job<> ReplicaDuties::start_from_bucket(WantedStart wanted) {
+    CO_TRY(co_await x_catalog.rely_on_bucket());
+    const auto manifest = CO_TRY(co_await x_catalog.manifest());
+    const bucket::Lineage& lineage = manifest->current;
+    const auto base = CO_TRY(co_await x_catalog.choose_base(lineage, wanted.local_start));
+    if (!base) {
+        co_return no_head();
+    }
+    Bytes snapshot = CO_TRY(co_await x_catalog.context().cache.state(x_catalog.place_of(*base)));
+    replica::Partition& partition = *CO_TRY(x_catalog.partition());
+    const std::int64_t start = std::max(wanted.start, lineage.start);
+    if (!partition.follows() || partition.leadership().leader_epoch != wanted.leader_epoch ||
+        partition.log().log_end_offset() >= std::min(base->end_offset, wanted.local_start) ||
+        start > base->end_offset) {
+        co_return {};
+    }
+    log_info("tier", "{}: starts anew at offset {}; the bucket has the records from {} on",
+             partition.id().to_string(), base->end_offset, start);
+    ++x_catalog.counters().follower_starts;
+    x_has_read_bucket = true;
+    co_return log::start_above_remote(
+        partition.log(), {start, base->end_offset, lineage.epochs, std::move(snapshot)});
+}
+
+Job<> ReplicaDuties::apply_local_retention() {
+    log::PartitionLog* log = CO_TRY(x_catalog.log());
+    if (!x_catalog.context().may_tier() || log->config().is_retention_held) {
+        co_return {};
+    }
+    CO_TRY(co_await Answer<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
+    log = CO_TRY(x_catalog.log());
+    if (const Instant now = x_catalog.context().now(); !log->config().is_copy_disabled &&
+                                                       now >= x_next_roll &&
+                                                       CO_TRY(log::roll_for_upload(*log))) {
+        x_next_roll = now + x_catalog.context().settings.task_interval;
+    }
+    if (!log::has_local_excess(*log)) {
+        co_return {};
+    }
+    CO_TRY(co_await x_catalog.rely_on_bucket());
+    if (x_catalog.head()->has_manifest && !x_has_read_bucket) {
+        CO_TRY(co_await x_catalog.manifest());
+        x_has_read_bucket = true;
+    }
+    for (bool has_dropped = true; has_dropped;) {
+        log = CO_TRY(x_catalog.log());
+        if (!x_catalog.head_fits(*log) || !log->config().is_tiered()) {
+            break;
+        }
+        const bucket::Head& head = *x_catalog.head();
+        x_catalog.raise_start(head.figures.start);
+        const bool has_lost_records = log->local_start_offset() < head.lost_end;
+        has_dropped =
+            CO_TRY(log::drop_uploaded(*log, has_lost_records ? head.lost_start : head.figures.end));
+        CO_TRY(
+            co_await Answer<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
+    }
+    co_return {};
+}
+
+// One pass brings back one segment, so that the duties of a leader go on meanwhile.
+Job<> ReplicaDuties::leave_bucket() {
+    log::PartitionLog* log = CO_TRY(x_catalog.log());
+    const bool deletes = log->config().deletes_on_disable && !log->config().has_remote_storage;
+    if (log->has_remote_part() && !deletes) {
+        co_return with_context("cannot bring the records back", co_await bring_back_segment());
+    }
+    x_room.reset();
+    if (log->has_remote_part() && !log->config().is_retention_held) {
+        log_info("tier", "{}: the records below offset {} are deleted with the remote part",
+                 log->partition().to_string(), log->local_start_offset());
+        x_catalog.raise_start(log->local_start_offset());
+    }
+    if (log->has_remote_part()) {
+        co_return fail(Errc::conflict, "the records in the bucket may not be deleted yet");
+    }
+    CO_TRY(co_await Answer<>([&](const auto& done) { log::remove_tier_mark(*log, done); }));
+    CO_TRY(co_await x_catalog.read_head());
+    const std::int32_t id = x_catalog.context().services.broker_id;
+    if (x_catalog.has_znode() && !x_catalog.head()->returned.contains(id)) {
+        const auto edit = [this, id](bucket::Head& head) -> Status {
+            if (TRY(x_catalog.log())->has_remote_part()) {
+                return fail(Errc::conflict, "the log has a remote part again");
+            }
+            return bucket::note_returned(head, id);
+        };
+        CO_TRY(co_await x_catalog.update_head(edit));
+    }
+    x_has_left = true;
+    co_return {};
+}
+
+Answer<> ReplicaDuties::on_lane(runtime::DiskLane lane, std::function<Status()> work) {
+    return off_the_loop<void>(
+        [&](runtime::Task task, runtime::Task then) {
+            x_catalog.context().runtime.disk.submit(lane, std::move(task), std::move(then));
+        },
+        std::move(work));
+}
+
+Job<> ReplicaDuties::download(std::shared_ptr<log::ReturnedSegment> into,
+                              bucket::RemoteSegment segment, runtime::DiskLane lane) {
+    ObjectCache& cache = x_catalog.context().cache;
+    const SegmentPlace place = x_catalog.place_of(segment);
+    const auto index = CO_TRY(co_await cache.index(place));
+    const std::size_t count =
+        std::min(index->block_at(into->end_offset() - 1) + 1, index->blocks.size());
+    for (auto blocks = std::span(index->blocks).first(count); !blocks.empty();
+         blocks = blocks.subspan(1)) {
+        for (std::size_t i = 0; i < std::min(kBlocksDownloadedAhead, blocks.size()); ++i) {
+            cache.read_ahead(place, blocks.subspan(i));
+        }
+        const SharedBytes bytes = CO_TRY(co_await cache.block(place, blocks.front()));
+        cache.release(segment.stamp, blocks.front());
+        CO_TRY(x_room->spend(bytes.size()));
+        CO_TRY(co_await on_lane(lane, [into, bytes] { return into->append(bytes.view()); }));
+    }
+    co_return co_await on_lane(lane, [into, index] { return into->finish(index->aborted); });
+}
+
+Job<> ReplicaDuties::bring_back_segment() {
+    TierContext& context = x_catalog.context();
+    const Turns::Turn turn = CO_TRY(co_await context.copies.take());
+    CO_TRY(co_await x_catalog.rely_on_bucket());
+    const std::int64_t end = CO_TRY(x_catalog.log())->local_start_offset();
+    const auto remote = co_await x_catalog.find_log(end);
+    if (!CO_TRY(x_catalog.log())->has_remote_part()) {
+        co_return {};
+    }
+    const bucket::Lineage& lineage = *CO_TRY(remote).lineage;
+    const bucket::RemoteSegment segment =
+        CO_TRY(co_await x_catalog.segments_at(lineage, end - 1)).segments.front();
+    Bytes snapshot;
+    if (segment.base_offset > lineage.start) {
+        const bucket::RemoteSegment before =
+            CO_TRY(co_await x_catalog.segments_at(lineage, segment.base_offset - 1))
+                .segments.front();
+        if (!before.is_cut) {
+            snapshot = CO_TRY(co_await context.cache.state(x_catalog.place_of(before)));
+        }
+    }
+    log::PartitionLog& log = *CO_TRY(x_catalog.log());
+    if (log.ends().first_segment != end) {
+        co_return fail(Errc::conflict, "the log has changed");
+    }
+    const auto [lane, is_new] = context.lanes.try_emplace(log.threads().background);
+    if (is_new) {
+        lane->second = context.runtime.disk.new_lane_in(lane->first);
+    }
+    const std::uint64_t on_disk = log.size_bytes() - log::tail_from(log, lineage.end()).bytes;
+    const std::uint64_t needed =
+        std::max(lineage.bytes() - std::min(lineage.bytes(), on_disk), segment.bytes);
+    CO_TRY(x_room.emplace(log.gate().space()).ask(needed));
+    const auto returned = std::make_shared<log::ReturnedSegment>(log, segment.base_offset);
+    Status result = co_await download(returned, segment, lane->second);
+    if (result) {
+        const auto now = x_catalog.log();
+        result = now ? returned->install(**now, snapshot) : fail(now.error());
+    }
+    if (!result) {
+        CO_TRY(co_await on_lane(lane->second, [returned] {
+            returned->discard();
+            return Status();
+        }));
+    }
+    co_return result;
+}
+
+}  // namespace millrace::broker::tier

@@ -1,0 +1,159 @@
+#include "broker/tier/service/segment_export.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/log/format/file_names.h"
+#include "broker/log/partition/index_repair.h"
+#include "broker/log/partition/replay.h"
+#include "broker/tier/format/lineage.h"
+#include "lib/runtime/buffer_pool.h"
+
+namespace millrace::broker::tier {
+
+SegmentExport::SegmentExport(Source source, const bucket::Stamp& stamp)
+    : x_source(std::move(source)),
+      x_segment{{.base_offset = x_source.first_offset, .end_offset = x_source.facts.end_offset},
+                stamp},
+      x_verified_end(x_source.first_offset) {}
+
+Result<log::Segment*> SegmentExport::find_segment(log::LogView& view) const {
+    const log::SegmentSet& segments = view.segments();
+    const auto at = segments.all().find(x_source.facts.base_offset);
+    if (segments.generation() != x_source.generation || at == segments.end() ||
+        at->second->size() != x_source.facts.size || segments.end_of(at) != x_segment.end_offset ||
+        (x_verified_end < x_segment.end_offset && x_verified_end < segments.start_offset())) {
+        return fail(Errc::conflict, "the segment has changed during its upload");
+    }
+    return at->second.get();
+}
+
+Result<bool> SegmentExport::read_state(log::LogView& view) {
+    TRY(find_segment(view));
+    const auto producers = log::read_producer_snapshot(view.source().files, view.source().directory,
+                                                       x_segment.end_offset);
+    if (!producers) {
+        return producers.error().code == Errc::busy ? Result<bool>(fail(producers.error())) : false;
+    }
+    x_snapshot = log::encode_producer_snapshot(*producers);
+    return true;
+}
+
+Status SegmentExport::rebuild_state(log::LogView& view) {
+    TRY(find_segment(view));
+    log::ProducerReplay producers(view, view.source().snapshots, false);
+    TRY(producers.rebuild(x_segment.end_offset));
+    if (producers.state().last_unread() >= view.segments().start_offset()) {
+        return fail(Errc::malformed, fmt::format("damage at offset {} hides the state of producers",
+                                                 producers.state().last_unread()));
+    }
+    x_snapshot = log::encode_producer_snapshot(producers.state());
+    return {};
+}
+
+// A follower of a compacted log has gaps before batches. A gap at the end of a segment means that
+// the next file is missing, and after the upload the other replicas would drop its records.
+Status SegmentExport::check_end(const log::Segment& local) const {
+    if (x_source.may_end_in_gap) {
+        return {};
+    }
+    return fail(Errc::malformed,
+                fmt::format("the offsets {} to {} are missing behind {}; make a replica that has "
+                            "them the leader, or delete the records below {}",
+                            x_verified_end, x_segment.end_offset - 1, local.path(log::kLogSuffix),
+                            x_segment.end_offset));
+}
+
+Status SegmentExport::verify_more(log::LogView& view) {
+    const log::Segment& local = *TRY(find_segment(view));
+    log::ReadResult read = TRY(view.read({.offset = x_verified_end,
+                                          .upper_bound = x_segment.end_offset,
+                                          .max_bytes = bucket::kBlockBytes,
+                                          .whole_batch_min = true,
+                                          .always_check = true}));
+    if (read.size == 0) {
+        TRY(check_end(local));
+        x_verified_end = x_segment.end_offset;
+        return {};
+    }
+    if (x_index.blocks.empty()) {
+        x_first_position = read.position;
+    }
+    if (read.position != x_first_position + x_index.bytes()) {
+        return fail(Errc::conflict, "the segment has changed during its upload");
+    }
+    for (const auto& [header, position] : TRY(view.verify(read, true, SIZE_MAX))) {
+        x_index.add_batch(header);
+        x_segment.max_timestamp = std::max(x_segment.max_timestamp, header.max_timestamp);
+        x_verified_end = header.next_offset();
+    }
+    return {};
+}
+
+Status SegmentExport::write_trailer(log::LogView& view, const log::Segment& local) {
+    const auto aborted = TRY(log::read_sound_aborts(local, x_segment.end_offset));
+    if (!aborted) {
+        return fail(Errc::malformed, fmt::format("{} is damaged; a restart builds it again",
+                                                 local.path(log::kTxnIndexSuffix)));
+    }
+    std::ranges::copy_if(*aborted, std::back_inserter(x_index.aborted), [&](const auto& entry) {
+        return entry.last_offset >= x_segment.base_offset;
+    });
+    Bytes trailer = bucket::encode_index(x_segment.stamp, x_index);
+    const Bytes state = bucket::encode_state(x_segment.stamp, x_snapshot);
+    x_segment.bytes = x_index.bytes();
+    x_segment.newest_millis =
+        x_segment.max_timestamp >= 0 ? x_segment.max_timestamp : x_source.facts.modified_millis;
+    x_segment.index_bytes = static_cast<std::uint32_t>(trailer.size());
+    x_segment.state_bytes = static_cast<std::uint32_t>(state.size());
+    x_segment.aborted_count = static_cast<std::uint32_t>(x_index.aborted.size());
+    x_segment.stable_offset = TRY(log::decode_producer_snapshot(x_snapshot))
+                                  .first_unstable_offset()
+                                  .value_or(x_segment.end_offset);
+    bucket::Lineage alone;
+    bucket::append_segment(alone, x_segment, view.source().epochs);
+    const Bytes label = bucket::encode_label(x_source.topic, alone);
+    x_segment.label_bytes = static_cast<std::uint32_t>(label.size());
+    trailer.insert(trailer.end(), state.begin(), state.end());
+    trailer.insert(trailer.end(), label.begin(), label.end());
+    x_trailer = SharedBytes(std::move(trailer));
+    x_is_ended = true;
+    return {};
+}
+
+Result<SharedBytes> SegmentExport::next_part(log::LogView& view) {
+    const log::Segment& local = *TRY(find_segment(view));
+    while (x_verified_end < x_segment.end_offset &&
+           x_index.bytes() < x_exported_bytes + kPartBytes) {
+        TRY(verify_more(view));
+    }
+    std::size_t size = std::min<std::uint64_t>(kPartBytes, x_index.bytes() - x_exported_bytes);
+    constexpr std::size_t kTrailerBytesUsual = 4096;
+    const std::size_t trailer_bytes = x_trailer.size() + x_snapshot.size() + kTrailerBytesUsual +
+                                      sizeof(bucket::Block) * x_index.blocks.size();
+    SharedBuffer part = runtime::pooled_buffer(std::min(kPartBytes, size + trailer_bytes));
+    const std::span<std::byte> batches(part.data(), size);
+    if (size > 0 &&
+        TRY(local.log_file()->read_at(x_first_position + x_exported_bytes, batches)) != size) {
+        return fail(Errc::malformed, fmt::format("{} ends early", local.path(log::kLogSuffix)));
+    }
+    x_index.add_bytes(x_exported_bytes, batches);
+    x_exported_bytes += size;
+    if (size < kPartBytes && !x_is_ended) {
+        TRY(write_trailer(view, local));
+    }
+    const std::size_t added = std::min(kPartBytes - size, x_trailer.size());
+    if (size + added > part.capacity()) {
+        SharedBuffer larger = runtime::pooled_buffer(size + added);
+        std::ranges::copy(batches, larger.data());
+        part = std::move(larger);
+    }
+    if (added > 0) {
+        std::ranges::copy(x_trailer.view().first(added), part.data() + size);
+        x_trailer = x_trailer.slice(added, x_trailer.size() - added);
+    }
+    return part.share(0, size + added);
+}
+
+}  // namespace millrace::broker::tier

@@ -1,0 +1,155 @@
+#include "broker/tier/service/survey.h"
+
+#include <map>
+
+namespace millrace::broker::tier {
+namespace {
+
+struct Needed {
+    std::uint64_t bytes = 0;  // of a segment of the current lineage; 0 for all else
+    std::int64_t end_offset = 0;
+    bool is_found = false;
+};
+using NeededObjects = std::map<bucket::ObjectName, Needed>;
+
+Job<> add_needed(Catalog& catalog, const bucket::Lineage& lineage, bool is_current,
+                 NeededObjects& needed) {
+    const auto add = [&](bucket::SegmentSpan segments) {
+        for (const bucket::RemoteSegment& segment : segments) {
+            const bool is_own = bucket::origin_of(catalog.origins(), segment.stamp) == nullptr;
+            needed.try_emplace(segment.name(), is_current && is_own ? segment.object_bytes() : 0,
+                               segment.end_offset);
+        }
+    };
+    for (const bucket::PageEntry& page : lineage.pages) {
+        needed.try_emplace(page.name());
+        const SegmentRun run = CO_TRY(co_await catalog.segments_of(&page));
+        add(run.segments);
+    }
+    add(lineage.recent);
+    co_return {};
+}
+
+void note_unneeded(Survey& survey, const bucket::ObjectName& name, const bucket::Stamp& committed) {
+    if (name.stamp > committed) {
+        survey.uncommitted = std::min(name.stamp, survey.uncommitted.value_or(name.stamp));
+    } else if (survey.unneeded.size() < Survey::kUnneededMax) {
+        survey.unneeded.push_back(name);
+    } else {
+        survey.has_more_unneeded = true;
+    }
+}
+
+// Calls visit with the name and the size of each of our objects below a prefix.
+template <class Visit>
+Job<> visit_objects(Catalog& catalog, std::string prefix, Visit visit) {
+    return catalog.context().store.visit(
+        std::move(prefix), [&catalog, visit](const object_store::Object& object) {
+            if (const auto name = bucket::parse_key(catalog.prefix(), object.key)) {
+                visit(*name, object.size);
+            }
+        });
+}
+
+// The lineage of one segment, as the end of its object has it.
+Job<bucket::Lineage> read_label(Catalog& catalog, bucket::ObjectName name, std::uint64_t size) {
+    constexpr std::uint64_t kTailBytesUsual = 4096;
+    const std::string key = bucket::key_of(catalog.prefix(), name);
+    for (std::uint64_t wanted = std::min(kTailBytesUsual, size); wanted > 0;) {
+        const SharedBytes tail =
+            CO_TRY(co_await catalog.context().store.get_range(key, {size - wanted, wanted}));
+        const std::uint64_t needed = bucket::label_bytes_of(tail.view());
+        if (needed <= wanted) {
+            co_return bucket::decode_label(tail.view().last(needed), name, size);
+        }
+        wanted = needed <= std::min(size, bucket::kManifestBytesMax) ? needed : 0;
+    }
+    co_return fail(Errc::malformed, key + " has no label");
+}
+
+}  // namespace
+
+// Of the objects that begin at an offset, the latest one that fits the log counts. The others are
+// left over from failed uploads or unclean elections.
+Job<std::optional<bucket::Lineage>> rebuild_lineage(Catalog& catalog, std::int64_t start) {
+    std::map<std::pair<std::int64_t, bucket::Stamp>, std::uint64_t, std::greater<>> sizes;
+    const auto visit = [&](const bucket::ObjectName& name, std::uint64_t size) {
+        sizes[{name.base_offset, name.stamp}] = size;
+    };
+    CO_TRY(co_await visit_objects(
+        catalog, bucket::kind_prefix(catalog.prefix(), bucket::ObjectKind::segment), visit));
+    if (sizes.empty()) {
+        co_return std::nullopt;
+    }
+    constexpr bucket::Stamp kLastStamp{INT32_MAX};
+    bucket::Lineage lineage{.start = start};
+    for (auto at = sizes.lower_bound({start, kLastStamp});
+         at != sizes.end() && (lineage.empty() || at->first.first == lineage.end());) {
+        const auto [base_offset, stamp] = at->first;
+        auto one = co_await read_label(catalog, {bucket::ObjectKind::segment, stamp, base_offset},
+                                       at->second);
+        if (!one && one.error().code != Errc::malformed) {
+            co_return fail(one.error());
+        }
+        const log::PartitionLog& log = *CO_TRY(catalog.log());
+        // An empty log is about to begin from the bucket, and has no epochs to go by.
+        const std::int64_t agreed =
+            !one ? 0
+            : log.log_end_offset() == 0
+                ? one->end()
+                : bucket::agreed_end(*one, log.epochs(), log.log_end_offset());
+        if (agreed <= lineage.end()) {
+            ++at;
+            continue;
+        }
+        bucket::cut_back(*one, agreed, {});
+        bucket::append_segment(lineage, one->recent.front(), one->epochs);
+        at = sizes.lower_bound({lineage.end(), kLastStamp});
+    }
+    bucket::trim_front(lineage, start, {});
+    co_return lineage;
+}
+
+Job<Survey> survey_objects(Catalog& catalog, Shared<bucket::Manifest> manifest,
+                           bucket::Stamp committed) {
+    NeededObjects needed;
+    CO_TRY(co_await add_needed(catalog, manifest->current, true, needed));
+    for (const bucket::Lineage& lineage : manifest->set_aside) {
+        CO_TRY(co_await add_needed(catalog, lineage, false, needed));
+    }
+    const bucket::ObjectName own{bucket::ObjectKind::manifest, manifest->stamp};
+    needed.try_emplace(own);
+    Survey survey;
+    const auto visit = [&](const bucket::ObjectName& name, std::uint64_t size) {
+        if (const auto found = needed.find(name); found != needed.end()) {
+            found->second.is_found = found->second.bytes == 0 || found->second.bytes == size;
+        } else {
+            note_unneeded(survey, name, committed);
+        }
+    };
+    CO_TRY(co_await visit_objects(catalog, catalog.prefix(), visit));
+    survey.lacks_manifest = manifest->stamp != bucket::Stamp() && !needed[own].is_found;
+    for (const auto& [name, object] : needed) {
+        if (object.bytes == 0 || object.is_found) {
+            continue;
+        }
+        if (survey.lost_count++ == 0 || name.base_offset < survey.lost_start) {
+            survey.first_lost = name;
+            survey.lost_start = name.base_offset;
+        }
+        survey.lost_end = std::max(survey.lost_end, object.end_offset);
+    }
+    co_return survey;
+}
+
+Job<std::optional<bucket::Stamp>> find_latest_manifest(Catalog& catalog) {
+    std::optional<bucket::Stamp> latest;
+    const auto visit = [&](const bucket::ObjectName& name, std::uint64_t /*size*/) {
+        latest = std::max(name.stamp, latest.value_or(name.stamp));
+    };
+    CO_TRY(co_await visit_objects(
+        catalog, bucket::kind_prefix(catalog.prefix(), bucket::ObjectKind::manifest), visit));
+    co_return latest;
+}
+
+}  // namespace millrace::broker::tier

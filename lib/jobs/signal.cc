@@ -1,0 +1,28 @@
+#include "lib/jobs/signal.h"
+
+namespace millrace::registry {
+
+runtime::Answer<> next_turn(runtime::Loop& loop) {
+    return runtime::Answer<>([&loop](const auto& then) { loop.post([then] { then({}); }); });
+}
+
+runtime::Job<> Signal::wait(Duration at_most) {
+    const std::uint64_t number = ++x_count;
+    const auto time_out = [this, number] {
+        if (auto waiter = x_waiters.extract(number)) {
+            waiter.mapped().then({});
+        }
+    };
+    co_return co_await runtime::Answer<>([&](auto then) {
+        x_waiters[number] = {x_loop.run_after(at_most, x_life.guard(time_out)), std::move(then)};
+    });
+}
+
+void Signal::notify() {
+    for (auto& [number, waiter] : std::exchange(x_waiters, {})) {
+        x_loop.cancel(waiter.timer);
+        x_loop.post([then = std::move(waiter.then)] { then({}); });
+    }
+}
+
+}  // namespace millrace::registry

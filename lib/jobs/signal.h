@@ -1,0 +1,38 @@
+// Lets jobs wait until something has changed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "lib/jobs/job.h"
+#include "lib/runtime/life.h"
+#include "lib/runtime/loop.h"
+
+namespace millrace::registry {
+
+// Takes a job out of the callback of an object that the job may go on to destroy.
+runtime::Answer<> next_turn(runtime::Loop& loop);
+
+class Signal {
+ public:
+    explicit Signal(runtime::Loop& loop) : x_loop(loop) {}
+
+    // Ends after the next notify(), or after that time. The caller then checks its condition again.
+    runtime::Job<> wait(Duration at_most);
+    // The jobs go on in a later turn, in the order in which they began to wait.
+    void notify();
+
+ private:
+    struct Waiter {
+        runtime::TimerId timer = runtime::TimerId::none;
+        std::function<void(Status)> then;
+    };
+
+    runtime::Loop& x_loop;
+    std::map<std::uint64_t, Waiter> x_waiters;
+    std::uint64_t x_count = 0;
+    runtime::Life x_life;
+};
+
+}  // namespace millrace::registry

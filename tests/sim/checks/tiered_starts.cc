@@ -1,0 +1,68 @@
+#include "tests/sim/checks/tiered_starts.h"
+
+#include <fmt/format.h>
+
+#include "broker/log/partition/local_part.h"
+
+namespace millrace::sim {
+
+using broker::replica::Partition;
+
+void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet& held,
+                        const std::set<std::string>& rewinding) {
+    std::map<Key, Replica>& replicas = x_replicas[machine];
+    const std::map<Key, Replica> earlier = std::exchange(replicas, {});
+    for (const Partition* partition : held.all()) {
+        const broker::log::PartitionLog& log = partition->log();
+        const auto topic_id = log.topic_id();
+        if (!topic_id || !log.config().has_bucket) {
+            continue;
+        }
+        const Key key{*topic_id, partition->id().partition.value()};
+        Replica now{partition->leadership().leader_epoch, log.log_start_offset(),
+                    log.high_watermark()};
+        if (partition->leads()) {
+            x_first_starts.try_emplace({key, now.leader_epoch}, now.start);
+        }
+        if (const auto found = earlier.find(key); found != earlier.end()) {
+            const Replica& before = found->second;
+            now.start_epoch = now.start == before.start ? before.start_epoch : before.leader_epoch;
+            if (now.start < before.start && !rewinding.contains(partition->id().topic)) {
+                ++x_falls[{key, machine}];
+                if (const auto fault = fault_of_fall(key, before, *partition); !fault.empty()) {
+                    x_world.violation(fmt::format(
+                        "the start of {} fell from {} to {} on {}, but {}",
+                        partition->id().to_string(), before.start, now.start, machine, fault));
+                }
+            }
+        }
+        replicas.emplace(key, now);
+    }
+}
+
+int TieredStarts::falls(const std::string& machine, const Partition& partition) const {
+    const Key key{partition.log().topic_id().value_or(kafka::Uuid()),
+                  partition.id().partition.value()};
+    const auto found = x_falls.find({key, machine});
+    return found == x_falls.end() ? 0 : found->second;
+}
+
+std::string_view TieredStarts::fault_of_fall(const Key& key, const Replica& before,
+                                             const Partition& partition) const {
+    const broker::log::PartitionLog& log = partition.log();
+    const std::int32_t epoch = partition.leadership().leader_epoch;
+    if (!partition.follows() || !broker::log::is_marked_as_tiered(log) ||
+        log.ends().first_segment <= before.high_watermark) {
+        return "the replica has not begun from the bucket";
+    }
+    if (before.start_epoch >= epoch) {
+        return "it had already changed in this leader epoch";
+    }
+    const auto leaders_start = x_first_starts.find({key, epoch});
+    if (leaders_start == x_first_starts.end() || log.log_start_offset() < leaders_start->second) {
+        return "the leader's start was never that low";
+    }
+    return {};
+}
+
+}  // namespace millrace::sim

@@ -1,0 +1,186 @@
+#include "broker/backup/format/cut.h"
+
+#include <catch2/catch.hpp>
+
+#include "broker/backup/format/choice.h"
+#include "broker/backup/format/pack.h"
+#include "broker/tier/format/manifest.h"
+#include "lib/jobs/in_parallel.h"
+#include "lib/sasl/sealing.h"
+
+namespace cut_test {
+
+using namespace millrace;
+using namespace millrace::broker;
+using namespace millrace::broker::archive;
+
+constexpr kafka::Uuid kKept{{std::byte{1}}};
+constexpr kafka::Uuid kGone{{std::byte{2}}};
+
+Shared<Topic> topic_with(std::int64_t first, std::int64_t end) {
+    Image image{.start_offset = first, .end_offset = end, .is_missed = false, .uploaded_end = end};
+    for (std::int64_t offset = first; offset < end; ++offset) {
+        image.pieces.push_back({.base_offset = offset, .end_offset = offset + 1, .size = 100});
+    }
+    return std::make_shared<const Topic>(Topic{"t", 3, {}, {std::make_shared<const Image>(image)}});
+}
+
+TEST_CASE("A cut stores only its differences, and is read back whole") {
+    const Cut full{.name = {1, 1000, true, true, 5},
+                   .topics = {{kKept, topic_with(0, 1000)}, {kGone, topic_with(0, 1)}}};
+    const Cut next{.name = {2, 2000, true, false, 6},
+                   .topics = {{kKept, topic_with(10, 1001)}},
+                   .departures = {{kGone, "t", 1, 1000}}};
+    const Bytes differences = encode_cut(next, &full);
+    REQUIRE(differences.size() < 600);
+    Cut read;
+    REQUIRE(!apply_cut(read, decode_cut(differences, next.name).value()));
+    read = {};
+    REQUIRE(apply_cut(read, decode_cut(encode_cut(full, nullptr), full.name).value()));
+    REQUIRE(apply_cut(read, decode_cut(differences, next.name).value()));
+    REQUIRE(read.parents == std::vector{full.name});
+    REQUIRE(read.departures == next.departures);
+    REQUIRE(read.topics.size() == 1);
+    REQUIRE(*read.topics.at(kKept)->partitions.at(0) == *next.topics.at(kKept)->partitions.at(0));
+}
+
+TEST_CASE("A cut that was altered, renamed or written by a later release is refused") {
+    const Cut cut{.name = {1, 1000, false, true, 5}, .topics = {{kKept, topic_with(0, 3)}}};
+    Bytes bytes = encode_cut(cut, nullptr);
+    REQUIRE(decode_cut(bytes, {1, 1000, true, true, 5}).error().code == Errc::malformed);
+    bytes[bytes.size() / 2] ^= std::byte{1};
+    REQUIRE(decode_cut(bytes, cut.name).error().code == Errc::malformed);
+    const Bytes later =
+        bucket::end_envelope(bucket::begin_envelope("MILLCUTS", cut.name.stamp(), 2));
+    REQUIRE(decode_cut(later, cut.name).error().code == Errc::unsupported);
+}
+
+TEST_CASE("The names of a backup's objects are read back") {
+    const CutName name{117, 1'700'000'000'000, true, false, 0xabc};
+    REQUIRE(Keys("c").cut(name) ==
+            "c/0/backup/cuts/0000000001/000000000117-1700000000000-whole-delta-0000000000000abc");
+    REQUIRE(CutName::parse(name.to_string()) == name);
+    REQUIRE(!CutName::parse(name.to_string() + "0"));
+    REQUIRE(ObjectId::parse(ObjectId{3, -1}.to_string()).value().nonce == -1);
+    REQUIRE(Pin::parse(Pin{name, true, "a-b.c"}.to_string())->owner == "a-b.c");
+    REQUIRE(RestoreNote::parse(RestoreNote{10'000, 7}.key())->first_producer_id == 7);
+}
+
+// Cut N has the time 100 N.
+std::vector<CutName> cuts_of(std::string_view kinds) {
+    std::vector<CutName> cuts;
+    for (const char kind : kinds) {
+        const std::int64_t number = std::ssize(cuts) + 1;
+        cuts.push_back(
+            {number, 100 * number, kind == 'W' || kind == 'w', kind == 'W' || kind == 'P'});
+    }
+    return cuts;
+}
+
+TEST_CASE("A restore takes the last whole cut up to its time") {
+    const auto cuts = cuts_of("Wwpwp");
+    REQUIRE(choose_cut(cuts, {})->number == 4);
+    REQUIRE(choose_cut(cuts, {.allows_partial = true})->number == 5);
+    REQUIRE(choose_cut(cuts, {.time_ms = 399})->number == 2);
+    REQUIRE(choose_cut(cuts, {.time_ms = 400})->number == 4);
+    REQUIRE(choose_cut(cuts, {.time_ms = 900, .current_until_ms = 900})->number == 4);
+    REQUIRE(choose_cut(cuts, {.time_ms = 99}).error().message.contains("outside the window"));
+    REQUIRE(choose_cut(cuts, {.time_ms = 501}).error().message.contains("outside the window"));
+    REQUIRE(choose_cut(cuts, {.number = 3}).error().message.contains("newest whole one is cut 4"));
+    REQUIRE(!choose_cut({}, {}));
+}
+
+TEST_CASE("A whole cut at the start of the window is kept, with the full one that it builds on") {
+    const auto oldest = [](std::string_view kinds, std::int64_t start,
+                           const kafka::CutHeader& header = {}) {
+        return choose_oldest_kept(cuts_of(kinds), header, start).value_or(CutName()).number;
+    };
+    REQUIRE(oldest("WwWwWw", 99) == -1);
+    REQUIRE(oldest("WwWwWw", 499) == 3);
+    REQUIRE(oldest("WwWwWw", 500) == 5);
+    REQUIRE(oldest("WwPpPp", 9000) == 1);
+    REQUIRE(oldest("WwWwWw", 500, {.void_ranges = {{5, 6}}}) == 3);
+    REQUIRE(oldest("WwWwWw", 500, {.void_ranges = {{0, 6}}}) == -1);
+}
+
+TEST_CASE("A wrong clock neither shortens the window nor makes it endless") {
+    auto cuts = cuts_of("WWWWWW");
+    const auto oldest = [&](std::int64_t start) {
+        return choose_oldest_kept(cuts, {}, start).value_or(CutName()).number;
+    };
+    cuts[1].time_ms = 9000;
+    REQUIRE(oldest(250) == 1);
+    REQUIRE(oldest(450) == 4);
+    cuts = cuts_of("WWWWWW");
+    cuts[4].time_ms = 5;
+    REQUIRE(oldest(250) == 2);
+    cuts[5].time_ms = 6;  // it is still behind
+    REQUIRE(oldest(-244) == -1);
+}
+
+TEST_CASE("A cut that the coordinators have not seen claimed is foreign") {
+    auto cuts = cuts_of(std::string(200, 'W'));
+    kafka::BackupHead head;
+    for (const CutName& cut : cuts) {
+        claim(head, {}, cut);
+    }
+    REQUIRE(head.claims.size() < 100);
+    REQUIRE(!find_foreign(cuts, head));
+    cuts.push_back(cuts.back());
+    cuts.back().nonce = 1;
+    REQUIRE(find_foreign(cuts, head) == cuts.back());
+}
+
+TEST_CASE("A purge zeroes one topic in a pack") {
+    Bytes pack = to_bytes("aaabbaa");
+    end_pack(pack, {1, 2}, {{{kGone, 0, 3}, {kKept, 3, 2}, {kGone, 5, 2}}});
+    REQUIRE(!erase_from_pack(pack, {1, 3}, kGone));
+    REQUIRE(erase_from_pack(pack, {1, 2}, kGone).value());
+    REQUIRE(as_text(pack).substr(0, 7) == std::string_view("\0\0\0bb\0\0", 7));
+    REQUIRE(!erase_from_pack(pack, {1, 2}, kGone).value());
+}
+
+TEST_CASE("A manifest with origins has a version that earlier releases refuse") {
+    const bucket::Manifest manifest{.stamp = {9, 1, 1}, .origins = {{5, "first"}, {9, "second"}}};
+    const Bytes bytes = bucket::encode_manifest(manifest);
+    REQUIRE(bucket::open_envelope(bytes, "MILLMNFT", manifest.stamp).error().code ==
+            Errc::unsupported);
+    const auto origins = bucket::decode_manifest(bytes, manifest.stamp).value().origins;
+    REQUIRE(bucket::origin_of(origins, {4})->cluster_id == "first");
+    REQUIRE(bucket::origin_of(origins, {5})->cluster_id == "second");
+    REQUIRE(bucket::origin_of(origins, {9}) == nullptr);
+}
+
+TEST_CASE("Sealed bytes hide their text, and open only unchanged and with their key") {
+    const std::string key = sasl::derive_key("secret", "cluster");
+    Bytes sealed = sasl::seal(key, as_bytes("credentials"));
+    REQUIRE(!as_text(sealed).contains("credentials"));
+    REQUIRE(as_text(sasl::unseal(key, sealed).value()) == "credentials");
+    REQUIRE(sasl::unseal(key, sasl::seal(key, {})).value().empty());
+    REQUIRE(!sasl::unseal(sasl::derive_key("secret", "another"), sealed));
+    REQUIRE(!sasl::unseal(key, BytesView(sealed).first(20)));
+    sealed[14] ^= std::byte{1};
+    REQUIRE(!sasl::unseal(key, sealed));
+}
+
+Job<> wait_for(std::vector<std::function<void(Status)>>& waiting) {
+    co_return co_await Answer<>([&](const auto& done) { waiting.emplace_back(done); });
+}
+
+TEST_CASE("Parallel steps keep to their width, and an error waits for those that have begun") {
+    std::vector<std::function<void(Status)>> waiting;
+    waiting.reserve(10);
+    std::optional<Status> result;
+    runtime::Jobs jobs;
+    jobs.start(in_parallel(10, 2, [&](std::size_t /*number*/) { return wait_for(waiting); }),
+               [&](const Status& status) { result = status; });
+    REQUIRE(waiting.size() == 2);
+    waiting[0]({});
+    REQUIRE(waiting.size() == 3);
+    waiting[1](fail(Errc::busy, "first"));
+    REQUIRE((waiting.size() == 3 && !result));
+    waiting[2]({});
+    REQUIRE(result.value().error().message == "first");
+}
+
+}  // namespace cut_test
