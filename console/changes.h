@@ -23,7 +23,7 @@ class Changes {
     };
 
     // `resources` is null if the console does not see the operator.
-    Changes(runtime::Loop& loop, KafkaLink& link, Sampler& sampler, OperatorView* resources,
+    Changes(runtime::Loop& loop, KafkaClient& link, Sampler& sampler, OperatorView* resources,
             Connection connection)
         : x_loop(loop),
           x_link(link),
@@ -58,7 +58,7 @@ class Changes {
     std::string connection(const char* config_option = "--command-config") const;
 
     runtime::Loop& x_loop;
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     Sampler& x_sampler;
     OperatorView* x_resources;
     Connection x_connection;

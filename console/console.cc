@@ -323,9 +323,9 @@ class Server final : public Console {
     Access x_access;
     RefusalLog x_refusals;
     // A broker answers the requests of one connection in order, so sampling has its own.
-    KafkaLink x_sampler_link;
-    KafkaLink x_settings_link;
-    KafkaLink x_link;
+    KafkaClient x_sampler_link;
+    KafkaClient x_settings_link;
+    KafkaClient x_link;
     Sampler x_sampler;
     std::unique_ptr<OperatorView> x_operator;
     RecordReader x_records;

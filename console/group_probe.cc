@@ -82,7 +82,7 @@ Positions share_positions(const kafka::DescribeShareGroupOffsetsResponse::Group&
 // Asks for one batch of groups of the same type after the other, so that few responses are held.
 class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
  public:
-    GroupProbe(runtime::Loop& loop, KafkaLink& link, ClusterState& state, std::int32_t broker,
+    GroupProbe(runtime::Loop& loop, KafkaClient& link, ClusterState& state, std::int32_t broker,
                std::function<void()> done)
         : x_loop(loop), x_link(link), x_state(state), x_broker(broker), x_done(std::move(done)) {}
 
@@ -236,7 +236,7 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
     }
 
     runtime::Loop& x_loop;
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     ClusterState& x_state;
     kafka::BrokerId x_broker;
     std::function<void()> x_done;
@@ -248,7 +248,7 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
 
 }  // namespace
 
-void probe_groups(runtime::Loop& loop, KafkaLink& link, ClusterState& state, std::int32_t broker,
+void probe_groups(runtime::Loop& loop, KafkaClient& link, ClusterState& state, std::int32_t broker,
                   std::function<void()> done) {
     std::make_shared<GroupProbe>(loop, link, state, broker, std::move(done))->list();
 }

@@ -9,7 +9,7 @@
 namespace millrace::console {
 
 // The link and the state outlive the requests.
-void probe_groups(runtime::Loop& loop, KafkaLink& link, ClusterState& state, std::int32_t broker,
+void probe_groups(runtime::Loop& loop, KafkaClient& link, ClusterState& state, std::int32_t broker,
                   std::function<void()> done);
 
 }  // namespace millrace::console

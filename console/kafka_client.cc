@@ -141,18 +141,19 @@ void add_partition(kafka::ListOffsetsRequest& request, const std::string& topic,
         {.partition_index = partition, .timestamp = timestamp});
 }
 
-KafkaLink::KafkaLink(runtime::Loop& loop, runtime::Network& network,
-                     std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options)
+KafkaClient::KafkaClient(runtime::Loop& loop, runtime::Network& network,
+                         std::vector<runtime::Endpoint> bootstrap,
+                         kafka::ClusterClientOptions options)
     : x_bootstrap(list_of(bootstrap)),
       x_cluster(loop, network, std::move(bootstrap), impatient(std::move(options))) {}
 
-std::string KafkaLink::name_of(const kafka::Target& target) const {
+std::string KafkaClient::name_of(const kafka::Target& target) const {
     const auto* const broker = std::get_if<kafka::BrokerId>(&target);
     return broker != nullptr ? fmt::format("Broker {}", broker->value())
                              : "Kafka at " + x_bootstrap;
 }
 
-Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) {
+Trouble KafkaClient::trouble_of(const Error& error, const std::string& peer) {
     const std::string_view cause = trim_text(error.message, ". ");
     if (error.code == Errc::invalid_argument) {
         return {
@@ -171,7 +172,7 @@ Trouble KafkaLink::trouble_of(const Error& error, const std::string& peer) {
             error.code != Errc::unsupported};
 }
 
-void KafkaLink::describe_links(
+void KafkaClient::describe_links(
     std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then) {
     kafka::describe_links(x_cluster, {}, [this, then = std::move(then)](auto links) {
         if (links) {
@@ -185,7 +186,7 @@ void KafkaLink::describe_links(
 }
 
 // A broker without backups would close the connection at a request about them.
-void KafkaLink::describe_backup(const Then<kafka::DescribeBackupRequest>& then) {
+void KafkaClient::describe_backup(const Then<kafka::DescribeBackupRequest>& then) {
     const auto is_backup = [](const auto& feature) {
         return feature.name == kafka::info_of(kafka::Feature::backup).name;
     };
@@ -205,16 +206,16 @@ void KafkaLink::describe_backup(const Then<kafka::DescribeBackupRequest>& then) 
         });
 }
 
-bool KafkaLink::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {
+bool KafkaClient::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {
     const kafka::Client* const client = x_cluster.connection(kafka::BrokerId(broker));
     const auto offered = client != nullptr ? client->offered(key) : std::nullopt;
     return offered && offered->greatest >= version;
 }
 
-void KafkaLink::list_offsets(const std::string& topic, std::int64_t timestamp,
-                             std::int64_t Extent::* field,
-                             const std::shared_ptr<std::vector<Extent>>& extents,
-                             std::int32_t leader, const std::function<void()>& done) {
+void KafkaClient::list_offsets(const std::string& topic, std::int64_t timestamp,
+                               std::int64_t Extent::* field,
+                               const std::shared_ptr<std::vector<Extent>>& extents,
+                               std::int32_t leader, const std::function<void()>& done) {
     kafka::ListOffsetsRequest request{.isolation_level =
                                           static_cast<std::int8_t>(field == &Extent::stable)};
     for (const Extent& extent : *extents) {
@@ -243,8 +244,8 @@ void KafkaLink::list_offsets(const std::string& topic, std::int64_t timestamp,
         });
 }
 
-void KafkaLink::locate(const CallPtr& call, const std::string& topic, std::int64_t partition,
-                       std::int64_t time, Located then) {
+void KafkaClient::locate(const CallPtr& call, const std::string& topic, std::int64_t partition,
+                         std::int64_t time, Located then) {
     if (const Status name = kafka::check_topic_name(topic); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
     }

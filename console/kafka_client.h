@@ -36,7 +36,7 @@ struct Extent {
 void add_partition(kafka::ListOffsetsRequest& request, const std::string& topic,
                    std::int32_t partition, std::int64_t timestamp);
 
-class KafkaLink {
+class KafkaClient {
  public:
     static constexpr std::int64_t kLatest = -1;
     static constexpr std::int64_t kEarliest = -2;
@@ -46,8 +46,8 @@ class KafkaLink {
     using Then = std::function<void(const kafka::ResponseOf<Request>* response, const Trouble&)>;
     using Located = std::function<void(std::vector<Extent>&)>;
 
-    KafkaLink(runtime::Loop& loop, runtime::Network& network,
-              std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
+    KafkaClient(runtime::Loop& loop, runtime::Network& network,
+                std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
 
     // A request that changes the cluster is sent once, because a lost answer leaves it in doubt.
     template <class Request>
@@ -82,7 +82,7 @@ class KafkaLink {
 };
 
 template <class Request>
-void KafkaLink::ask(const kafka::Target& target, Request request, Then<Request> then) {
+void KafkaClient::ask(const kafka::Target& target, Request request, Then<Request> then) {
     using kafka::ApiKey;
     constexpr auto kKey = static_cast<ApiKey>(Request::kApiKey);
     kafka::ClusterClient::Plan<Request> plan;

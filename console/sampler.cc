@@ -198,7 +198,7 @@ void Sampler::list_offsets(std::int32_t broker, OffsetKind kind,
             if (partition.leader == broker) {
                 add_partition(
                     request, name, number,
-                    kind == OffsetKind::start ? KafkaLink::kEarliest : KafkaLink::kLatest);
+                    kind == OffsetKind::start ? KafkaClient::kEarliest : KafkaClient::kLatest);
             }
             ++number;
         }

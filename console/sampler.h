@@ -22,7 +22,7 @@ class Sampler {
     static constexpr Duration kIdleTime = std::chrono::minutes(10);
 
     // Nobody else sends requests on the links.
-    Sampler(runtime::Loop& loop, KafkaLink& link, KafkaLink& settings_link)
+    Sampler(runtime::Loop& loop, KafkaClient& link, KafkaClient& settings_link)
         : x_loop(loop), x_link(link), x_settings(settings_link, x_state) {}
 
     // Runs `then` once the state has been read, which is at once for all but the first call. Fails
@@ -49,7 +49,7 @@ class Sampler {
     Duration interval() const;
 
     runtime::Loop& x_loop;
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     ClusterState x_state;
     SettingsProbe x_settings;
     Trouble x_trouble;  // of the last Metadata request

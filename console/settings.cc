@@ -77,7 +77,7 @@ std::optional<std::string> inherited_value(const Setting& setting, const Setting
     return std::nullopt;
 }
 
-void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner& owner,
+void describe_settings(KafkaClient& link, const CallPtr& call, const SettingsOwner& owner,
                        std::function<void(const std::vector<Setting>&)> then) {
     if (owner.name.empty() || owner.name.size() > INT16_MAX) {
         return call->fail(Trouble::invalid, "Name a topic, a broker or a group.");
@@ -104,7 +104,7 @@ void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner
              });
 }
 
-void show_settings(KafkaLink& link, const CallPtr& call) {
+void show_settings(KafkaClient& link, const CallPtr& call) {
     SettingsOwner owner{call->has("broker")  ? SettingsOwner::broker
                         : call->has("group") ? SettingsOwner::group
                                              : SettingsOwner::topic,

@@ -26,7 +26,7 @@ struct SettingsOwner {
 using Setting = kafka::DescribeConfigsResponse::Resource::Config;
 
 // Calls `then` with all settings of the owner, or fails the call.
-void describe_settings(KafkaLink& link, const CallPtr& call, const SettingsOwner& owner,
+void describe_settings(KafkaClient& link, const CallPtr& call, const SettingsOwner& owner,
                        std::function<void(const std::vector<Setting>&)> then);
 // The value, or nothing if it is a secret.
 std::optional<std::string> shown_value(const Setting& setting,
@@ -34,6 +34,6 @@ std::optional<std::string> shown_value(const Setting& setting,
 // The value that applies once the owner's own is removed, if the broker has told it.
 std::optional<std::string> inherited_value(const Setting& setting, const SettingsOwner& owner);
 
-void show_settings(KafkaLink& link, const CallPtr& call);
+void show_settings(KafkaClient& link, const CallPtr& call);
 
 }  // namespace millrace::console

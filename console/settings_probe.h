@@ -22,13 +22,13 @@ class SettingsProbe {
 
     // The link must be another than that of the other samples, because a broker that has lost the
     // ensemble may keep these requests waiting. The link and the state outlive the requests.
-    SettingsProbe(KafkaLink& link, ClusterState& state) : x_link(link), x_state(state) {}
+    SettingsProbe(KafkaClient& link, ClusterState& state) : x_link(link), x_state(state) {}
 
     // Calls `done` at once if the broker has not answered the previous request yet.
     void probe(std::int32_t broker, Instant now, const std::function<void()>& done);
 
  private:
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     ClusterState& x_state;
     std::set<std::int32_t> x_waiting;
     std::map<std::int32_t, std::string> x_resume_at;  // by broker, the first topic of the next turn

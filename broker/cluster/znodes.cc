@@ -26,13 +26,13 @@ BytesView data_of(const Znodes::Node& node) {
 }
 
 Job<> Znodes::sync() {
-    const auto answer = CO_TRY(co_await Answer<zk::Answer<zk::Nothing>>(
+    const auto answer = CO_TRY(co_await Future<zk::Answer<zk::Nothing>>(
         [&](const auto& done) { x_client.sync("/", done); }));
     co_return answer.ok() ? Status() : unanswered("a sync", answer.error);
 }
 
 Job<Znodes::Node> Znodes::get(std::string path) {
-    auto answer = CO_TRY(co_await Answer<zk::Answer<zk::NodeData>>(
+    auto answer = CO_TRY(co_await Future<zk::Answer<zk::NodeData>>(
         [&](const auto& done) { x_reads.get_data(path, {}, done); }));
     if (!answer.ok() && answer.error != zk::ErrorCode::no_node) {
         co_return unanswered(path, answer.error);
@@ -41,7 +41,7 @@ Job<Znodes::Node> Znodes::get(std::string path) {
 }
 
 Job<std::vector<std::string>> Znodes::children(std::string path) {
-    auto answer = CO_TRY(co_await Answer<zk::Answer<zk::NodeChildren>>(
+    auto answer = CO_TRY(co_await Future<zk::Answer<zk::NodeChildren>>(
         [&](const auto& done) { x_reads.get_children(path, {}, done); }));
     if (!answer.ok() && answer.error != zk::ErrorCode::no_node) {
         co_return unanswered(path, answer.error);
@@ -58,7 +58,7 @@ Job<> Znodes::write(std::vector<zk::MultiOp> ops) {
     }
     const std::string first = std::visit([](const auto& op) { return op.path; }, ops.front());
     ops.emplace_back(zk::CheckOp{path, epoch->stat.version});
-    const auto answer = CO_TRY(co_await Answer<zk::Answer<zk::MultiResults>>(
+    const auto answer = CO_TRY(co_await Future<zk::Answer<zk::MultiResults>>(
         [&](const auto& done) { x_client.multi(ops, done); }));
     if (answer.error == zk::ErrorCode::bad_version || answer.error == zk::ErrorCode::node_exists ||
         answer.error == zk::ErrorCode::no_node) {

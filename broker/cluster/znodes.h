@@ -1,9 +1,13 @@
 // The coordinators for the controller's jobs. It lives for one session and one controller epoch.
 #pragma once
 
-#include "broker/backup/context/backup_context.h"
+#include "broker/cluster/coordinator_reads.h"
+#include "lib/jobs/job.h"
 
 namespace millrace::broker::backup {
+
+using jobs::Future;
+using jobs::Job;
 
 // All jobs fail with busy while the coordinators do not answer. A write may have happened then.
 class Znodes {

@@ -253,7 +253,7 @@ Status RemoteCheck::check_page(const bucket::PageEntry& entry) {
 
 Status RemoteCheck::check_segments(bucket::SegmentSpan segments) {
     std::vector<Result<std::string>> findings(segments.size());
-    runtime::Jobs jobs;
+    jobs::Jobs jobs;
     bool has_failed = false;
     for (std::size_t i = 0; i < segments.size() && !has_failed; ++i) {
         jobs.start(verify_object(x_store, key_of(segments[i].name()), segments[i], x_reads_records),

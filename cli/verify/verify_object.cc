@@ -10,13 +10,13 @@ namespace {
 
 namespace bucket = broker::bucket;
 
-runtime::Answer<std::uint64_t> ask_size(object_store::Store& store, const std::string& key) {
-    return runtime::Answer<std::uint64_t>([&](const auto& done) { store.size_of(key, done); });
+jobs::Future<std::uint64_t> ask_size(object_store::Store& store, const std::string& key) {
+    return jobs::Future<std::uint64_t>([&](const auto& done) { store.size_of(key, done); });
 }
 
-runtime::Answer<SharedBytes> ask_range(object_store::Store& store, const std::string& key,
-                                       std::uint64_t position, std::uint64_t size) {
-    return runtime::Answer<SharedBytes>(
+jobs::Future<SharedBytes> ask_range(object_store::Store& store, const std::string& key,
+                                    std::uint64_t position, std::uint64_t size) {
+    return jobs::Future<SharedBytes>(
         [&](const auto& done) { store.get_range(key, {position, size}, done); });
 }
 
@@ -56,8 +56,8 @@ Result<std::string> as_finding(const Error& error) {
 
 }  // namespace
 
-runtime::Job<std::string> verify_object(object_store::Store& store, std::string key,
-                                        bucket::RemoteSegment segment, bool reads_records) {
+jobs::Job<std::string> verify_object(object_store::Store& store, std::string key,
+                                     bucket::RemoteSegment segment, bool reads_records) {
     const std::uint64_t size = CO_TRY(co_await ask_size(store, key));
     if (size != segment.object_bytes()) {
         co_return fmt::format("the object has {} bytes, and the manifest says {}", size,

@@ -12,7 +12,7 @@ namespace millrace::cli {
 // Checks the size, the index, the state of the producers and the label, and with `reads_records`
 // every block. Returns what is wrong, or an empty text. The errors are those of the store, and
 // unsupported for an object of a later release.
-runtime::Job<std::string> verify_object(object_store::Store& store, std::string key,
-                                        broker::bucket::RemoteSegment segment, bool reads_records);
+jobs::Job<std::string> verify_object(object_store::Store& store, std::string key,
+                                     broker::bucket::RemoteSegment segment, bool reads_records);
 
 }  // namespace millrace::cli

@@ -32,14 +32,14 @@ std::string take_transactions(std::int32_t broker,
 
 }  // namespace
 
-void AdminReader::ask_acls(const KafkaLink::Then<kafka::DescribeAclsRequest>& then) {
+void AdminReader::ask_acls(const KafkaClient::Then<kafka::DescribeAclsRequest>& then) {
     x_link.ask(kafka::AnyBroker{}, kafka::to_wire_filter<kafka::DescribeAclsRequest>({}),
                [then](const kafka::DescribeAclsResponse* response, const Trouble& trouble) {
                    then(response, needing("Describe on the cluster", trouble));
                });
 }
 
-void AdminReader::ask_quotas(const KafkaLink::Then<kafka::DescribeClientQuotasRequest>& then) {
+void AdminReader::ask_quotas(const KafkaClient::Then<kafka::DescribeClientQuotasRequest>& then) {
     x_link.ask(kafka::AnyBroker{}, kafka::DescribeClientQuotasRequest{},
                [then](const kafka::DescribeClientQuotasResponse* response, const Trouble& trouble) {
                    then(response, needing("DescribeConfigs on the cluster", trouble));

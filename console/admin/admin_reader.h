@@ -17,7 +17,7 @@ class AdminReader {
     // The list of transactions does not wait longer than this for a broker that hangs.
     static constexpr Duration kCoordinatorPatience = 3s;
 
-    AdminReader(runtime::Loop& loop, KafkaLink& link, Sampler& sampler)
+    AdminReader(runtime::Loop& loop, KafkaClient& link, Sampler& sampler)
         : x_loop(loop), x_link(link), x_sampler(sampler) {}
 
     void read_acls(const CallPtr& call);
@@ -26,14 +26,14 @@ class AdminReader {
     void read_transactions(const CallPtr& call);
 
  private:
-    void ask_acls(const KafkaLink::Then<kafka::DescribeAclsRequest>& then);
-    void ask_quotas(const KafkaLink::Then<kafka::DescribeClientQuotasRequest>& then);
+    void ask_acls(const KafkaClient::Then<kafka::DescribeAclsRequest>& then);
+    void ask_quotas(const KafkaClient::Then<kafka::DescribeClientQuotasRequest>& then);
     // `done` gets the reason why transactions are missing, or the empty text.
     void ask_coordinator(std::int32_t broker, const std::shared_ptr<OpenTransactions>& open,
                          const std::function<void(const std::string&)>& done);
 
     runtime::Loop& x_loop;
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     Sampler& x_sampler;
     runtime::Life x_life;
 };

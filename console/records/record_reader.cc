@@ -207,7 +207,7 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
     std::size_t x_open = 0;
 };
 
-RecordReader::RecordReader(runtime::Loop& loop, KafkaLink& link,
+RecordReader::RecordReader(runtime::Loop& loop, KafkaClient& link,
                            const std::optional<registry::ClientSettings>& registry)
     : x_loop(loop), x_link(link) {
     if (registry) {

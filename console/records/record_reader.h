@@ -14,7 +14,7 @@ class RecordReader {
  public:
     static constexpr long kScansMax = 8;
 
-    RecordReader(runtime::Loop& loop, KafkaLink& link,
+    RecordReader(runtime::Loop& loop, KafkaClient& link,
                  const std::optional<registry::ClientSettings>& registry);
 
     // Answers with a page of records, or with the one that the parameter `offset` names.
@@ -24,7 +24,7 @@ class RecordReader {
     class Job;
 
     runtime::Loop& x_loop;
-    KafkaLink& x_link;
+    KafkaClient& x_link;
     std::optional<SchemaSource> x_schemas;
     std::shared_ptr<bool> x_running = std::make_shared<bool>();  // every scan holds a copy
 };

@@ -11,7 +11,7 @@
 
 namespace millrace::coordinator::backup {
 
-using runtime::Job;
+using jobs::Job;
 using runtime::TimerId;
 
 namespace {
@@ -125,7 +125,7 @@ Job<Restorer::Tree> Restorer::load(const Catalog& catalog) {
     const SnapshotId id = CO_TRY(catalog.choose(x_options.origin_time, x_node.loop().wall_now()));
     const std::int64_t zxid = CO_TRY(catalog.zxid_after_restore());
     CO_TRY(co_await x_bucket.read(catalog, id, download_path()));
-    Tree tree = CO_TRY(co_await runtime::Answer<Tree>(
+    Tree tree = CO_TRY(co_await jobs::Future<Tree>(
         [this](const auto& done) { x_node.database().load_backup(download_path(), done); }));
     tree->raise_zxid(zxid);
     tree->set_config("", 0);  // a standalone server has no members; an ensemble puts in its own

@@ -36,11 +36,11 @@ class Restorer final : public server::Origin {
 
     void step();
     void end_attempt(Result<Tree> restored);
-    runtime::Job<Tree> attempt();
-    runtime::Job<> check_own_name();
-    runtime::Job<Tree> load(const Catalog& catalog);
+    jobs::Job<Tree> attempt();
+    jobs::Job<> check_own_name();
+    jobs::Job<Tree> load(const Catalog& catalog);
     // Returns the end of a refusal, which names the newest snapshot that could be restored.
-    runtime::Job<std::string> alternative(const Catalog& catalog);
+    jobs::Job<std::string> alternative(const Catalog& catalog);
     std::string download_path() const;
 
     server::Node& x_node;
@@ -53,7 +53,7 @@ class Restorer final : public server::Origin {
     std::string x_obstacle;
     Duration x_retry{};
     runtime::TimerId x_timer = runtime::TimerId::none;
-    runtime::Jobs x_attempt;
+    jobs::Jobs x_attempt;
 };
 
 }  // namespace millrace::coordinator::backup

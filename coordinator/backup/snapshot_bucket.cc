@@ -8,8 +8,8 @@
 
 namespace millrace::coordinator::backup {
 
-using runtime::Answer;
-using runtime::Job;
+using jobs::Future;
+using jobs::Job;
 
 static_assert(kChunkBytes >= object_store::kPartBytesMin);
 
@@ -28,8 +28,8 @@ SnapshotBucket::SnapshotBucket(const runtime::Runtime& runtime,
       x_closer(runtime.disk, x_thread) {}
 
 template <class T>
-Answer<T> SnapshotBucket::off_loop(std::function<Result<T>()> work) {
-    return Answer<T>([&](const auto& done) {
+Future<T> SnapshotBucket::off_loop(std::function<Result<T>()> work) {
+    return Future<T>([&](const auto& done) {
         const auto result = std::make_shared<Result<T>>();
         x_runtime.disk.submit(
             x_lane, [result, work = std::move(work)] { *result = work(); },
@@ -37,9 +37,9 @@ Answer<T> SnapshotBucket::off_loop(std::function<Result<T>()> work) {
     });
 }
 
-Answer<SnapshotBucket::OpenFile> SnapshotBucket::open(const std::string& path,
+Future<SnapshotBucket::OpenFile> SnapshotBucket::open(const std::string& path,
                                                       runtime::OpenMode mode) {
-    return Answer<OpenFile>([&](const auto& done) {
+    return Future<OpenFile>([&](const auto& done) {
         const auto file = std::make_shared<std::unique_ptr<runtime::File>>();
         const auto size = std::make_shared<Result<std::uint64_t>>();
         const auto work = [&files = x_runtime.files, path, mode, file]() -> Result<std::uint64_t> {
@@ -81,7 +81,7 @@ Job<Catalog> SnapshotBucket::list(std::string name) {
     Catalog catalog(std::move(name));
     std::string token;
     do {
-        object_store::Listing page = CO_TRY(co_await Answer<object_store::Listing>(
+        object_store::Listing page = CO_TRY(co_await Future<object_store::Listing>(
             [&](const auto& done) { x_store->list(prefix_of(catalog.name()), token, done); }));
         for (const object_store::Object& object : page.objects) {
             catalog.add(object);
@@ -104,8 +104,8 @@ Job<Bytes> SnapshotBucket::sealed_chunk(OpenFile source, SnapshotId id, std::uin
     });
 }
 
-Answer<> SnapshotBucket::put(const std::string& object, Bytes body) {
-    return Answer<>(
+Future<> SnapshotBucket::put(const std::string& object, Bytes body) {
+    return Future<>(
         [&](const auto& done) { x_store->put(object, SharedBytes(std::move(body)), done); });
 }
 
@@ -118,18 +118,18 @@ Job<std::uint64_t> SnapshotBucket::put_whole(std::string object, OpenFile source
 
 Job<std::uint64_t> SnapshotBucket::put_in_parts(std::string object, OpenFile source,
                                                 SnapshotId id) {
-    const object_store::Upload upload = CO_TRY(co_await Answer<object_store::Upload>(
+    const object_store::Upload upload = CO_TRY(co_await Future<object_store::Upload>(
         [&](const auto& done) { x_store->begin_upload(object, done); }));
     std::vector<object_store::Part> parts;
     std::uint64_t size = 0;
     for (std::uint32_t number = 0; std::uint64_t{number} * kChunkBytes < source.size; ++number) {
         const SharedBytes chunk(CO_TRY(co_await sealed_chunk(source, id, number)));
         size += chunk.size();
-        object_store::Part part = CO_TRY(co_await Answer<object_store::Part>(
+        object_store::Part part = CO_TRY(co_await Future<object_store::Part>(
             [&](const auto& done) { x_store->put_part(upload, number + 1, chunk, done); }));
         parts.push_back(std::move(part));
     }
-    CO_TRY(co_await Answer<>(
+    CO_TRY(co_await Future<>(
         [&](const auto& done) { x_store->complete_upload(upload, std::move(parts), done); }));
     co_return size;
 }
@@ -142,7 +142,7 @@ Job<> SnapshotBucket::upload(Catalog& catalog, SnapshotId id, std::string path) 
         co_await (has_parts ? put_in_parts(object, source, id) : put_whole(object, source, id));
     if (!size && has_parts) {
         // The error of the upload is the one to report.
-        (void)co_await Answer<>([&](const auto& done) { x_store->abort_uploads(object, done); });
+        (void)co_await Future<>([&](const auto& done) { x_store->abort_uploads(object, done); });
     }
     if (!size) {
         co_return fail(size.error());
@@ -157,7 +157,7 @@ Job<SharedBytes> SnapshotBucket::get(std::string object, object_store::Range ran
         co_return fail(Errc::malformed,
                        fmt::format("it is short: it ends within a chunk, at byte {}", size));
     }
-    co_return co_await Answer<SharedBytes>(
+    co_return co_await Future<SharedBytes>(
         [&](const auto& done) { x_store->get_range(object, range, done); });
 }
 
@@ -206,7 +206,7 @@ Job<> SnapshotBucket::remove(Catalog& catalog, std::vector<SnapshotId> ids) {
             for (; next < ids.size() && keys.size() < object_store::kRemovedAtOnceMax; ++next) {
                 keys.push_back(key_of(catalog.name(), ids[next], suffix));
             }
-            CO_TRY(co_await Answer<>(
+            CO_TRY(co_await Future<>(
                 [&](const auto& done) { x_store->remove(std::move(keys), done); }));
         }
     }

@@ -23,13 +23,13 @@ class SnapshotBucket {
     SnapshotBucket(const runtime::Runtime& runtime, std::unique_ptr<object_store::Store> store,
                    std::string secret);
 
-    runtime::Job<Catalog> list(std::string name);
+    jobs::Job<Catalog> list(std::string name);
     // Uploads the file and then its receipt, and adds it to the catalog.
-    runtime::Job<> upload(Catalog& catalog, SnapshotId id, std::string path);
+    jobs::Job<> upload(Catalog& catalog, SnapshotId id, std::string path);
     // Authenticates a snapshot of the catalog, and writes it to a file unless the path is empty.
     // Errors: not_found, malformed, unsupported (a newer format), conflict (another key).
-    runtime::Job<> read(const Catalog& catalog, SnapshotId id, std::string path);
-    runtime::Job<> remove(Catalog& catalog, std::vector<SnapshotId> ids);
+    jobs::Job<> read(const Catalog& catalog, SnapshotId id, std::string path);
+    jobs::Job<> remove(Catalog& catalog, std::vector<SnapshotId> ids);
     // Removes a file that read() has written or upload() has read, if it is there.
     void remove_file(std::string path);
 
@@ -41,18 +41,17 @@ class SnapshotBucket {
 
     // The work must own what it uses, because its job may be destroyed meanwhile.
     template <class T>
-    runtime::Answer<T> off_loop(std::function<Result<T>()> work);
-    runtime::Answer<OpenFile> open(const std::string& path, runtime::OpenMode mode);
-    runtime::Job<std::string> sealing_key(std::uint64_t ensemble);
-    runtime::Job<Bytes> sealed_chunk(OpenFile source, SnapshotId id, std::uint32_t number);
+    jobs::Future<T> off_loop(std::function<Result<T>()> work);
+    jobs::Future<OpenFile> open(const std::string& path, runtime::OpenMode mode);
+    jobs::Job<std::string> sealing_key(std::uint64_t ensemble);
+    jobs::Job<Bytes> sealed_chunk(OpenFile source, SnapshotId id, std::uint32_t number);
     // Both return the size of the object.
-    runtime::Job<std::uint64_t> put_whole(std::string object, OpenFile source, SnapshotId id);
-    runtime::Job<std::uint64_t> put_in_parts(std::string object, OpenFile source, SnapshotId id);
-    runtime::Answer<> put(const std::string& object, Bytes body);
-    runtime::Job<SharedBytes> get(std::string object, object_store::Range range,
-                                  std::uint64_t size);
-    runtime::Job<> read_chunks(std::string object, std::uint64_t size, SnapshotId id,
-                               std::shared_ptr<runtime::File> target);
+    jobs::Job<std::uint64_t> put_whole(std::string object, OpenFile source, SnapshotId id);
+    jobs::Job<std::uint64_t> put_in_parts(std::string object, OpenFile source, SnapshotId id);
+    jobs::Future<> put(const std::string& object, Bytes body);
+    jobs::Job<SharedBytes> get(std::string object, object_store::Range range, std::uint64_t size);
+    jobs::Job<> read_chunks(std::string object, std::uint64_t size, SnapshotId id,
+                            std::shared_ptr<runtime::File> target);
 
     runtime::Runtime x_runtime;
     std::unique_ptr<object_store::Store> x_store;

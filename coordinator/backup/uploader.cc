@@ -11,7 +11,7 @@
 
 namespace millrace::coordinator::backup {
 
-using runtime::Job;
+using jobs::Job;
 
 namespace {
 
@@ -147,7 +147,7 @@ Job<> Uploader::upload(Catalog& catalog, std::uint64_t ensemble) {
     const SnapshotId newest = catalog.newest().value_or(SnapshotId{});
     if (!x_taken || x_taken->id <= newest || began < x_taken->began ||
         began.millis - x_taken->began.millis >= to_millis(x_options.interval)) {
-        const Result<std::int64_t> zxid = co_await runtime::Answer<std::int64_t>(
+        const Result<std::int64_t> zxid = co_await jobs::Future<std::int64_t>(
             [this](const auto& done) { x_node.database().copy_state(copy_path(), done); });
         // What a server has applied is known to be committed only while it leads.
         if (const Status usable = zxid ? check_duty() : fail(zxid.error()); !usable) {

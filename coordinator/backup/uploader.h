@@ -42,11 +42,11 @@ class Uploader {
     void begin_round();
     void end_round(const Result<Duration>& wait);
     // Returns the time until the next round.
-    runtime::Job<Duration> run_round(std::uint64_t ensemble);
+    jobs::Job<Duration> run_round(std::uint64_t ensemble);
     // Returns whether the snapshot could be restored.
-    runtime::Job<bool> is_whole(const Catalog& catalog, SnapshotId id);
-    runtime::Job<> upload(Catalog& catalog, std::uint64_t ensemble);
-    runtime::Job<> remove_expired(Catalog& catalog);
+    jobs::Job<bool> is_whole(const Catalog& catalog, SnapshotId id);
+    jobs::Job<> upload(Catalog& catalog, std::uint64_t ensemble);
+    jobs::Job<> remove_expired(Catalog& catalog);
     // The file that a snapshot is uploaded from.
     std::string copy_path() const;
     void drop_copy();
@@ -64,7 +64,7 @@ class Uploader {
     std::optional<Taken> x_taken;
     UploadStatus x_status;
     std::uint64_t x_failures = 0;
-    runtime::Jobs x_round;
+    jobs::Jobs x_round;
     runtime::Life x_life;
 };
 

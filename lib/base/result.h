@@ -1,6 +1,7 @@
 // Operating failures (a disk, a peer, bad input): values that the caller must look at.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <string>
@@ -37,6 +38,8 @@ struct Error {
     std::string message;  // what, where, why; one line, no full stop at the end
     // An io_error that a retry cannot cure, because permissions or the mount forbid the call.
     bool is_denied = false;
+    // The error code or HTTP status with which a peer refused the request, or 0.
+    std::int32_t peer_code = 0;
 
     // "message (code)".
     std::string to_string() const;
@@ -64,8 +67,10 @@ Result<T> with_context(std::string_view where, Result<T> result, std::optional<E
     if (result) {
         return result;
     }
-    const Error& error = result.error();
-    return fail(code.value_or(error.code), std::string(where) + ": " + error.message);
+    Error error = std::move(result).error();
+    error.code = code.value_or(error.code);
+    error.message = std::string(where) + ": " + error.message;
+    return fail(std::move(error));
 }
 
 }  // namespace millrace

@@ -1,12 +1,12 @@
 #include "lib/jobs/in_parallel.h"
 
-namespace millrace::broker::archive {
+namespace millrace::jobs {
 
 // The steps begin from this loop, so those that end at once do not pile up on the stack.
 Job<> in_parallel(std::size_t count, std::size_t width, std::function<Job<>(std::size_t)> step) {
     Status result;
     std::function<void(Status)> wake;
-    runtime::Jobs running;
+    Jobs running;
     const auto ended = [&](const Status& status) {
         result = result ? status : result;
         if (const auto waiting = std::exchange(wake, nullptr)) {
@@ -17,10 +17,10 @@ Job<> in_parallel(std::size_t count, std::size_t width, std::function<Job<>(std:
         if (next < count && result && running.size() < width) {
             running.start(step(next++), ended);
         } else {
-            (void)co_await Answer<>([&](const auto& done) { wake = done; });
+            (void)co_await Future<>([&](const auto& done) { wake = done; });
         }
     }
     co_return result;
 }
 
-}  // namespace millrace::broker::archive
+}  // namespace millrace::jobs

@@ -5,13 +5,10 @@
 
 #include "lib/jobs/job.h"
 
-namespace millrace::broker::archive {
-
-using runtime::Answer;
-using runtime::Job;
+namespace millrace::jobs {
 
 // Calls step with each number below count, and awaits at most `width` of them at a time. After an
 // error no further step begins, and the first error is returned when the others have ended.
 Job<> in_parallel(std::size_t count, std::size_t width, std::function<Job<>(std::size_t)> step);
 
-}  // namespace millrace::broker::archive
+}  // namespace millrace::jobs

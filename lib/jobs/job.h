@@ -22,7 +22,7 @@
         ::millrace::take_value(std::move(try_result_));                 \
     })
 
-namespace millrace::runtime {
+namespace millrace::jobs {
 
 // A job begins when it is awaited or given to Jobs. What its arguments refer to must outlive it.
 template <class T = void>
@@ -75,13 +75,13 @@ class [[nodiscard]] Job {
     Handle x_handle;
 };
 
-// The answer of a call that takes a callback. The call may be made long before this is awaited.
+// The result of a call that takes a callback. The call may be made long before this is awaited.
 template <class T = void>
-class [[nodiscard]] Answer {
+class [[nodiscard]] Future {
  public:
     // start gets the callback, which may run at once.
     template <class Start>
-    explicit Answer(Start start) {
+    explicit Future(Start start) {
         start([weak = std::weak_ptr(x_slot)](Result<T> result) {
             if (const auto slot = weak.lock()) {
                 slot->result = std::move(result);
@@ -91,9 +91,9 @@ class [[nodiscard]] Answer {
             }
         });
     }
-    Answer(Answer&&) noexcept = default;
-    Answer& operator=(Answer&&) noexcept = default;
-    ~Answer() = default;
+    Future(Future&&) noexcept = default;
+    Future& operator=(Future&&) noexcept = default;
+    ~Future() = default;
 
     bool await_ready() const { return x_slot->result.has_value(); }
     void await_suspend(std::coroutine_handle<> job) { x_slot->waiting = job; }
@@ -138,4 +138,4 @@ class Jobs {
     std::uint64_t x_started = 0;
 };
 
-}  // namespace millrace::runtime
+}  // namespace millrace::jobs

@@ -1,19 +1,19 @@
 #include "lib/jobs/signal.h"
 
-namespace millrace::registry {
+namespace millrace::jobs {
 
-runtime::Answer<> next_turn(runtime::Loop& loop) {
-    return runtime::Answer<>([&loop](const auto& then) { loop.post([then] { then({}); }); });
+Future<> next_turn(runtime::Loop& loop) {
+    return Future<>([&loop](const auto& then) { loop.post([then] { then({}); }); });
 }
 
-runtime::Job<> Signal::wait(Duration at_most) {
+Job<> Signal::wait(Duration at_most) {
     const std::uint64_t number = ++x_count;
     const auto time_out = [this, number] {
         if (auto waiter = x_waiters.extract(number)) {
             waiter.mapped().then({});
         }
     };
-    co_return co_await runtime::Answer<>([&](auto then) {
+    co_return co_await Future<>([&](auto then) {
         x_waiters[number] = {x_loop.run_after(at_most, x_life.guard(time_out)), std::move(then)};
     });
 }
@@ -25,4 +25,4 @@ void Signal::notify() {
     }
 }
 
-}  // namespace millrace::registry
+}  // namespace millrace::jobs

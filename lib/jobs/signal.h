@@ -9,17 +9,17 @@
 #include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 
-namespace millrace::registry {
+namespace millrace::jobs {
 
 // Takes a job out of the callback of an object that the job may go on to destroy.
-runtime::Answer<> next_turn(runtime::Loop& loop);
+Future<> next_turn(runtime::Loop& loop);
 
 class Signal {
  public:
     explicit Signal(runtime::Loop& loop) : x_loop(loop) {}
 
     // Ends after the next notify(), or after that time. The caller then checks its condition again.
-    runtime::Job<> wait(Duration at_most);
+    Job<> wait(Duration at_most);
     // The jobs go on in a later turn, in the order in which they began to wait.
     void notify();
 
@@ -35,4 +35,4 @@ class Signal {
     runtime::Life x_life;
 };
 
-}  // namespace millrace::registry
+}  // namespace millrace::jobs

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-namespace millrace::broker::tier {
+namespace millrace::jobs {
 
-Answer<Turns::Turn> Turns::take() {
-    return Answer<Turn>([this](const auto& done) {
+Future<Turns::Turn> Turns::take() {
+    return Future<Turn>([this](const auto& done) {
         x_waiting.emplace_back(done);
         if (x_waiting.size() == 1) {
             hand_out();
@@ -28,7 +28,7 @@ void Turns::hand_out() {
     }
 }
 
-Answer<> Pace::admit(std::uint64_t bytes, std::int64_t rate) {
+Future<> Pace::admit(std::uint64_t bytes, std::int64_t rate) {
     constexpr double kSecondsMax = 3600;
     const Instant now = x_loop.now();
     const Instant begin = std::exchange(x_rate, rate) == rate ? std::max(now, x_free_at) : now;
@@ -36,7 +36,7 @@ Answer<> Pace::admit(std::uint64_t bytes, std::int64_t rate) {
         static_cast<double>(bytes) / static_cast<double>(std::max<std::int64_t>(rate, 1));
     x_free_at = begin + std::chrono::duration_cast<Duration>(
                             std::chrono::duration<double>(std::min(seconds, kSecondsMax)));
-    return Answer<>([&](const auto& done) {
+    return Future<>([&](const auto& done) {
         if (begin <= now) {
             done({});
         } else {
@@ -45,4 +45,4 @@ Answer<> Pace::admit(std::uint64_t bytes, std::int64_t rate) {
     });
 }
 
-}  // namespace millrace::broker::tier
+}  // namespace millrace::jobs

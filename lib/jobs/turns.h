@@ -1,4 +1,4 @@
-// Limits for the work on the bucket: how much runs at a time, and how fast bytes move.
+// Limits for jobs: how much runs at a time, and how fast bytes move.
 #pragma once
 
 #include <cstdint>
@@ -6,17 +6,11 @@
 #include <functional>
 #include <memory>
 
-#include "broker/tier/format/store_access.h"
 #include "lib/jobs/job.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 
-namespace millrace::broker::tier {
-
-using bucket::off_the_loop;
-using bucket::StoreAccess;
-using runtime::Answer;
-using runtime::Job;
+namespace millrace::jobs {
 
 // Lets a number of jobs go on at a time, and the others in the order in which they came. Each job
 // waits at most once, so the queue is as bounded as they are.
@@ -25,7 +19,7 @@ class Turns {
     using Turn = std::shared_ptr<void>;  // it lasts until it is dropped
 
     Turns(runtime::Loop& loop, std::size_t count) : x_loop(loop), x_free(count) {}
-    Answer<Turn> take();
+    Future<Turn> take();
     bool is_free() const { return x_free > 0 && x_waiting.empty(); }
 
  private:
@@ -42,7 +36,7 @@ class Pace {
  public:
     explicit Pace(runtime::Loop& loop) : x_loop(loop) {}
     // Waits until the earlier transfers have had their time. The rate is in bytes a second.
-    Answer<> admit(std::uint64_t bytes, std::int64_t rate);
+    Future<> admit(std::uint64_t bytes, std::int64_t rate);
 
  private:
     runtime::Loop& x_loop;
@@ -50,4 +44,4 @@ class Pace {
     std::int64_t x_rate = 0;
 };
 
-}  // namespace millrace::broker::tier
+}  // namespace millrace::jobs

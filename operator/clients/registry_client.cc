@@ -80,8 +80,8 @@ SchemaAnswer schema_answer(const Result<runtime::HttpResponse>& response) {
 
 }  // namespace
 
-std::optional<RegistryLink::Target> RegistryLink::find_target(const Caches& caches,
-                                                              const kube::ObjectName& cluster) {
+std::optional<RegistryClient::Target> RegistryClient::find_target(const Caches& caches,
+                                                                  const kube::ObjectName& cluster) {
     reconcile::RegistryView view;
     const kube::JsonPtr object =
         caches.find("Secret", {cluster.name_space, resources::registry_secret_name(cluster.name)});
@@ -104,7 +104,7 @@ std::optional<RegistryLink::Target> RegistryLink::find_target(const Caches& cach
     return std::nullopt;
 }
 
-RegistryLink::RegistryLink(runtime::Loop& loop, Target target)
+RegistryClient::RegistryClient(runtime::Loop& loop, Target target)
     : x_loop(loop),
       x_target(std::move(target)),
       x_http(runtime::make_http_client(
@@ -113,13 +113,13 @@ RegistryLink::RegistryLink(runtime::Loop& loop, Target target)
                  .connect_timeout = 2s,
                  .response_bytes_max = 4 << 20})) {}
 
-bool RegistryLink::is_busy() const {
+bool RegistryClient::is_busy() const {
     constexpr std::size_t kOpenMax = 32;
     return x_open >= kOpenMax;
 }
 
-void RegistryLink::send(SchemaRequest request, const api::KafkaSchema& schema,
-                        std::function<void(SchemaAnswer)> then) {
+void RegistryClient::send(SchemaRequest request, const api::KafkaSchema& schema,
+                          std::function<void(SchemaAnswer)> then) {
     runtime::HttpRequest http = registry_request(request, schema);
     if (schema.subject().contains('/')) {
         http.headers[":path"] = http.path;

@@ -7,7 +7,7 @@
 
 namespace millrace::kube_operator::server {
 
-class RegistryLink : public std::enable_shared_from_this<RegistryLink> {
+class RegistryClient : public std::enable_shared_from_this<RegistryClient> {
  public:
     struct Target {
         std::string url;
@@ -21,7 +21,7 @@ class RegistryLink : public std::enable_shared_from_this<RegistryLink> {
     // A replica of the cluster's registry that serves; none: there is none.
     static std::optional<Target> find_target(const Caches& caches, const kube::ObjectName& cluster);
 
-    RegistryLink(runtime::Loop& loop, Target target);
+    RegistryClient(runtime::Loop& loop, Target target);
 
     const Target& target() const { return x_target; }
     // Whether so many requests are open that no further pass should begin. A registry that hangs

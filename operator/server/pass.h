@@ -48,7 +48,7 @@ struct World : PkiContext {
     reconcile::NetworkOptions network{};
     runtime::DiskLane key_lane{};     // on which the RSA keys of users are generated
     bool has_default_bucket = false;  // as in reconcile::Environment
-    std::map<kube::ObjectName, std::shared_ptr<RegistryLink>> registries{};  // by cluster
+    std::map<kube::ObjectName, std::shared_ptr<RegistryClient>> registries{};  // by cluster
 
     // In the local mode, nodes run the operator's own programs, whatever their image is called.
     bool has_own_programs(const std::string& image) const {

@@ -11,15 +11,15 @@ namespace millrace::kube_operator::server {
 namespace {
 
 // Null if no replica of the cluster's registry serves.
-std::shared_ptr<RegistryLink> registry_of(World& world, const kube::ObjectName& cluster) {
-    const auto target = RegistryLink::find_target(world.caches, cluster);
+std::shared_ptr<RegistryClient> registry_of(World& world, const kube::ObjectName& cluster) {
+    const auto target = RegistryClient::find_target(world.caches, cluster);
     if (!target) {
         world.registries.erase(cluster);
         return nullptr;
     }
-    std::shared_ptr<RegistryLink>& link = world.registries[cluster];
+    std::shared_ptr<RegistryClient>& link = world.registries[cluster];
     if (!link || link->target() != *target) {
-        link = std::make_shared<RegistryLink>(world.loop, *target);
+        link = std::make_shared<RegistryClient>(world.loop, *target);
     }
     return link;
 }
@@ -142,7 +142,7 @@ class SchemaPass : public std::enable_shared_from_this<SchemaPass> {
     reconcile::SchemaInput x_input;
     PassDone x_done;
     std::vector<api::ClusterLink> x_links;
-    std::shared_ptr<RegistryLink> x_registry;  // null: no replica serves
+    std::shared_ptr<RegistryClient> x_registry;  // null: no replica serves
 };
 
 }  // namespace

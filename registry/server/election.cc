@@ -49,7 +49,7 @@ void Election::start() {
     }
 }
 
-runtime::Job<Election::Writer> Election::writer(Instant deadline) {
+jobs::Job<Election::Writer> Election::writer(Instant deadline) {
     start();
     while (!x_writer) {
         if (x_loop.now() >= deadline) {
@@ -67,7 +67,7 @@ runtime::Job<Election::Writer> Election::writer(Instant deadline) {
     co_return *x_writer;
 }
 
-runtime::Job<bool> Election::is_member(std::string member) {
+jobs::Job<bool> Election::is_member(std::string member) {
     using enum kafka::ErrorCode;
     kafka::HeartbeatRequest request{.group_id = x_coordinator.key,
                                     .generation_id = x_generation,
@@ -78,7 +78,7 @@ runtime::Job<bool> Election::is_member(std::string member) {
     co_return code == none || code == rebalance_in_progress || code == illegal_generation;
 }
 
-runtime::Job<> Election::take_part() {
+jobs::Job<> Election::take_part() {
     for (;;) {
         Status status = co_await join();
         if (status) {
@@ -111,7 +111,7 @@ Status Election::check_membership(kafka::ErrorCode code) {
     return check_code(code, "the membership is refused");
 }
 
-runtime::Job<> Election::join() {
+jobs::Job<> Election::join() {
     kafka::JoinGroupRequest request{.group_id = x_coordinator.key,
                                     .session_timeout_ms = kSessionMs,
                                     .rebalance_timeout_ms = kSessionMs,
@@ -144,7 +144,7 @@ runtime::Job<> Election::join() {
     co_return {};
 }
 
-runtime::Job<> Election::send_heartbeats() {
+jobs::Job<> Election::send_heartbeats() {
     for (;;) {
         (void)co_await x_pause.wait(kHeartbeatPause);
         const auto response =
@@ -157,7 +157,7 @@ runtime::Job<> Election::send_heartbeats() {
     }
 }
 
-runtime::Job<> Election::leave() {
+jobs::Job<> Election::leave() {
     x_jobs.clear();
     x_writer.reset();
     if (!x_member.empty()) {

@@ -26,18 +26,18 @@ class Election {
     // Joins the group, unless this replica has done so.
     void start();
     // Also starts. Errors: timed_out, and not_found if no replica is eligible.
-    runtime::Job<Writer> writer(Instant deadline);
+    jobs::Job<Writer> writer(Instant deadline);
     // Asks the group. A writer keeps its role for as long as it is a member under the same id.
-    runtime::Job<bool> is_member(std::string member);
+    jobs::Job<bool> is_member(std::string member);
     // Whether the group has elected a writer with another URL.
     bool has_deposed(const std::string& url) const { return x_writer && x_writer->url != url; }
     // Lets the others elect a writer without waiting for this replica's session to end.
-    runtime::Job<> leave();
+    jobs::Job<> leave();
 
  private:
-    runtime::Job<> take_part();
-    runtime::Job<> join();
-    runtime::Job<> send_heartbeats();
+    jobs::Job<> take_part();
+    jobs::Job<> join();
+    jobs::Job<> send_heartbeats();
     Status check_membership(kafka::ErrorCode code);
 
     runtime::Loop& x_loop;
@@ -50,9 +50,9 @@ class Election {
     bool x_was_writer = false;
     std::int32_t x_writer_since = -1;
     std::string x_problem;
-    Signal x_elected;
-    Signal x_pause;
-    runtime::Jobs x_jobs;
+    jobs::Signal x_elected;
+    jobs::Signal x_pause;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::registry

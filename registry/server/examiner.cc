@@ -7,13 +7,13 @@
 
 namespace millrace::registry {
 
-runtime::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
+jobs::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
     if (x_waiting >= kExaminationsMax) {
         co_return fail(Errc::busy, "too many schemas wait to be parsed");
     }
     // A newcomer must not take the thread for which others have just been woken.
     if (x_waiting++ > 0) {
-        (void)co_await next_turn(x_loop);
+        (void)co_await jobs::next_turn(x_loop);
     }
     while (x_running == kParsingThreads && x_loop.now() < deadline) {
         (void)co_await x_ended.wait(deadline - x_loop.now());
@@ -25,7 +25,7 @@ runtime::Job<Findings> Examiner::examine(Examination work, Instant deadline) {
     ++x_running;
     const auto is_late = std::make_shared<runtime::Atomic<bool>>(false);
     const runtime::TimerId timer = x_loop.run_at(deadline, [is_late] { *is_late = true; });
-    auto found = co_await runtime::Answer<Findings>([&](const auto& then) {
+    auto found = co_await jobs::Future<Findings>([&](const auto& then) {
         auto task = [this, then, is_late, work = std::move(work)] {
             Findings findings = work.run(x_formats, [&is_late] { return is_late->load(); });
             x_loop.post([then, done = std::move(findings)]() mutable { then(std::move(done)); });

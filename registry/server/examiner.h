@@ -17,7 +17,7 @@ class Examiner {
 
     // Work that has no thread by its deadline is never begun, and work that is under way then ends
     // after its current comparison. Errors: busy, timed_out.
-    runtime::Job<Findings> examine(Examination work, Instant deadline);
+    jobs::Job<Findings> examine(Examination work, Instant deadline);
 
  private:
     runtime::Loop& x_loop;
@@ -25,7 +25,7 @@ class Examiner {
     bool x_has_threads;
     std::size_t x_waiting = 0;
     unsigned x_running = 0;
-    Signal x_ended;
+    jobs::Signal x_ended;
     runtime::WorkerThreads x_workers{kParsingThreads, kParsingThreads};
 };
 

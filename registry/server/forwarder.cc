@@ -26,15 +26,15 @@ std::string forwarded_head(const runtime::HttpRequest& request, const runtime::E
 struct Forwarding {
     explicit Forwarding(runtime::Loop& loop) : ended(loop) {}
 
-    Signal ended;
+    jobs::Signal ended;
     std::optional<Result<object_store::Answer>> answer;
 };
 
 }  // namespace
 
-runtime::Job<Reply> Forwarder::send(const runtime::HttpRequest& request, std::string url,
-                                    std::int32_t generation, Instant deadline,
-                                    std::function<bool()> is_deposed) {
+jobs::Job<Reply> Forwarder::send(const runtime::HttpRequest& request, std::string url,
+                                 std::int32_t generation, Instant deadline,
+                                 std::function<bool()> is_deposed) {
     if (!url.starts_with(x_scheme)) {
         co_return fail(Errc::invalid_argument, "either all replicas or none must have TLS");
     }

@@ -24,9 +24,9 @@ class Forwarder {
     // Gives up when `is_deposed` says that the group has elected another writer.
     // Errors: invalid_argument if no further try can succeed. After any other error, the writer may
     // have made the change.
-    runtime::Job<Reply> send(const runtime::HttpRequest& request, std::string url,
-                             std::int32_t generation, Instant deadline,
-                             std::function<bool()> is_deposed);
+    jobs::Job<Reply> send(const runtime::HttpRequest& request, std::string url,
+                          std::int32_t generation, Instant deadline,
+                          std::function<bool()> is_deposed);
 
  private:
     runtime::Loop& x_loop;

@@ -16,10 +16,10 @@ Status check_code(kafka::ErrorCode code, std::string_view action);
 
 // What the response borrows is valid until the job waits again, if it waits for this at once.
 template <class Request>
-runtime::Answer<kafka::ResponseOf<Request>> ask(kafka::ClusterClient& cluster, kafka::Target target,
-                                                Request request,
-                                                kafka::ClusterClient::Plan<Request> plan = {}) {
-    return runtime::Answer<kafka::ResponseOf<Request>>([&](auto then) {
+jobs::Future<kafka::ResponseOf<Request>> ask(kafka::ClusterClient& cluster, kafka::Target target,
+                                             Request request,
+                                             kafka::ClusterClient::Plan<Request> plan = {}) {
+    return jobs::Future<kafka::ResponseOf<Request>>([&](auto then) {
         cluster.call(std::move(target), std::move(request), std::move(then), plan);
     });
 }

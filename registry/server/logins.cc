@@ -53,7 +53,7 @@ void Logins::drop_expired() {
                   [this](const auto& entry) { return entry.second->expiry <= x_loop.now(); });
 }
 
-runtime::Job<Logins::SessionPtr> Logins::log_in(std::string header, Instant deadline) {
+jobs::Job<Logins::SessionPtr> Logins::log_in(std::string header, Instant deadline) {
     const std::string key = sasl::hmac(sasl::Hash::sha256, x_secret, header);
     for (;;) {
         const auto found = x_sessions.find(key);
@@ -83,7 +83,7 @@ runtime::Job<Logins::SessionPtr> Logins::log_in(std::string header, Instant dead
     co_return session;
 }
 
-runtime::Job<> Logins::ask_operations(Session& session, std::vector<std::string> topics) {
+jobs::Job<> Logins::ask_operations(Session& session, std::vector<std::string> topics) {
     if (!session.cluster) {
         constexpr std::int32_t kAllOperations = INT32_MAX;
         for (const std::string& topic : topics) {
@@ -100,7 +100,7 @@ runtime::Job<> Logins::ask_operations(Session& session, std::vector<std::string>
     const auto response = co_await ask(*session.cluster, kafka::AnyBroker{}, std::move(request),
                                        {.versions = {8, 12}});
     // The session may end with this job, which therefore leaves the client's callback first.
-    (void)co_await next_turn(x_loop);
+    (void)co_await jobs::next_turn(x_loop);
     if (!response) {
         co_return fail(response.error());
     }
@@ -113,7 +113,7 @@ runtime::Job<> Logins::ask_operations(Session& session, std::vector<std::string>
     co_return {};
 }
 
-runtime::Job<> Logins::learn(Session& session, const std::set<std::string>& topics) {
+jobs::Job<> Logins::learn(Session& session, const std::set<std::string>& topics) {
     constexpr std::size_t kTopicsPerRequest = 1000;
     if (session.operations.size() + topics.size() > kSessionTopicsMax) {
         std::erase_if(x_sessions,

@@ -34,13 +34,13 @@ class Logins {
 
     // Takes the header Authorization. Errors: invalid_argument (no valid credentials), busy, and
     // those of a cluster that does not answer.
-    runtime::Job<SessionPtr> log_in(std::string header, Instant deadline);
+    jobs::Job<SessionPtr> log_in(std::string header, Instant deadline);
     // Adds these topics to the operations of the session. Errors: as above.
-    runtime::Job<> learn(Session& session, const std::set<std::string>& topics);
+    jobs::Job<> learn(Session& session, const std::set<std::string>& topics);
 
  private:
     Result<SessionPtr> open(const std::string& header) const;
-    runtime::Job<> ask_operations(Session& session, std::vector<std::string> topics);
+    jobs::Job<> ask_operations(Session& session, std::vector<std::string> topics);
     void drop_expired();
 
     runtime::Loop& x_loop;
@@ -49,7 +49,7 @@ class Logins {
     std::string x_secret;  // keys are hashes, so that a look-up's time says nothing of a password
     std::map<std::string, SessionPtr> x_sessions;
     std::set<std::string> x_logging_in;
-    Signal x_login_ended;
+    jobs::Signal x_login_ended;
     runtime::Life x_life;
 };
 

@@ -57,7 +57,7 @@ Replica::Replica(runtime::Loop& loop, runtime::Network& network, runtime::Networ
     }
 }
 
-runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) {
+jobs::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) {
     Request request{.http = std::move(http), .deadline = x_loop.now() + kRequestTime};
     // Probes ask for the root, which shows only whether the topic has been read.
     if (x_logins && request.http.path != "/") {
@@ -88,7 +88,7 @@ runtime::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) 
     co_return CO_TRY(co_await evaluate_current(request)).reply;
 }
 
-runtime::Job<Decision> Replica::evaluate(const Request& request, bool may_write) {
+jobs::Job<Decision> Replica::evaluate(const Request& request, bool may_write) {
     std::optional<Findings> findings;
     while (x_loop.now() < request.deadline) {
         if (!x_reader.is_loaded()) {
@@ -115,7 +115,7 @@ runtime::Job<Decision> Replica::evaluate(const Request& request, bool may_write)
     co_return fail(Errc::timed_out, "the request has waited too long");
 }
 
-runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
+jobs::Job<Decision> Replica::evaluate_current(const Request& request) {
     // A verdict must not miss a version or a level that another replica has just acknowledged.
     if (request.call.route == Route::test_compatibility) {
         CO_TRY(co_await x_reader.catch_up(request.deadline));
@@ -137,7 +137,7 @@ runtime::Job<Decision> Replica::evaluate_current(const Request& request) {
     co_return decision;
 }
 
-runtime::Job<Reply> Replica::change(const Request& request) {
+jobs::Job<Reply> Replica::change(const Request& request) {
     if (!x_options.may_change_modes &&
         (request.call.route == Route::set_mode || request.call.route == Route::delete_mode)) {
         co_return refusal(Code::not_permitted,
@@ -157,7 +157,7 @@ runtime::Job<Reply> Replica::change(const Request& request) {
     co_return co_await change_at_writer(request);
 }
 
-runtime::Job<Reply> Replica::change_at_writer(const Request& request) {
+jobs::Job<Reply> Replica::change_at_writer(const Request& request) {
     for (;;) {
         const auto writer = co_await x_election.writer(request.deadline);
         if (!writer) {
@@ -194,7 +194,7 @@ runtime::Job<Reply> Replica::change_at_writer(const Request& request) {
     }
 }
 
-runtime::Job<Reply> Replica::write_in_turn(const Request& request, const Election::Writer& self) {
+jobs::Job<Reply> Replica::write_in_turn(const Request& request, const Election::Writer& self) {
     while (x_is_writing) {
         if (x_loop.now() >= request.deadline) {
             co_return fail(Errc::timed_out, "earlier changes are still being written");
@@ -218,7 +218,7 @@ runtime::Job<Reply> Replica::write_in_turn(const Request& request, const Electio
     co_return reply;
 }
 
-runtime::Job<Reply> Replica::write(const Request& request, const Election::Writer& self) {
+jobs::Job<Reply> Replica::write(const Request& request, const Election::Writer& self) {
     TopicWriter::Basis basis = CO_TRY(co_await x_writer.prepare(request.deadline));
     for (auto marks = x_reader.state().marks().unstored(); marks.size() > kMarksWithChangeMax;
          marks = x_reader.state().marks().unstored()) {

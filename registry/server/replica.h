@@ -22,9 +22,9 @@ class Replica {
             const Options& options, const Formats& formats);
 
     // Errors: why the cluster could not be used. All other failures are replies.
-    runtime::Job<Reply> serve(runtime::HttpRequest http, std::string peer);
+    jobs::Job<Reply> serve(runtime::HttpRequest http, std::string peer);
     bool is_ready() const { return x_reader.is_loaded(); }
-    runtime::Job<> leave() { return x_election.leave(); }
+    jobs::Job<> leave() { return x_election.leave(); }
 
  private:
     struct Request {
@@ -34,13 +34,13 @@ class Replica {
         Instant deadline;
     };
 
-    runtime::Job<Decision> evaluate(const Request& request, bool may_write);
+    jobs::Job<Decision> evaluate(const Request& request, bool may_write);
     // Writes nothing, and refuses only after it has caught up.
-    runtime::Job<Decision> evaluate_current(const Request& request);
-    runtime::Job<Reply> change(const Request& request);
-    runtime::Job<Reply> change_at_writer(const Request& request);
-    runtime::Job<Reply> write_in_turn(const Request& request, const Election::Writer& self);
-    runtime::Job<Reply> write(const Request& request, const Election::Writer& self);
+    jobs::Job<Decision> evaluate_current(const Request& request);
+    jobs::Job<Reply> change(const Request& request);
+    jobs::Job<Reply> change_at_writer(const Request& request);
+    jobs::Job<Reply> write_in_turn(const Request& request, const Election::Writer& self);
+    jobs::Job<Reply> write(const Request& request, const Election::Writer& self);
 
     runtime::Loop& x_loop;
     const Options& x_options;
@@ -49,8 +49,8 @@ class Replica {
     Election x_election;
     std::unique_ptr<Logins> x_logins;
     bool x_is_writing = false;
-    Signal x_write_ended;
-    Signal x_pause;
+    jobs::Signal x_write_ended;
+    jobs::Signal x_pause;
     Forwarder x_forwarder;
     Examiner x_examiner;
 };

@@ -101,7 +101,7 @@ class HttpRegistry final : public Server {
         return *x_replica;
     }
 
-    runtime::Job<> finish() {
+    jobs::Job<> finish() {
         while (x_requests.size() > 0) {
             (void)co_await x_request_ended.wait(kRequestTime);
         }
@@ -169,10 +169,10 @@ class HttpRegistry final : public Server {
     Formats x_formats;
     bool x_is_stopping = false;
     std::size_t x_open_bytes = 0;
-    Signal x_request_ended;
+    jobs::Signal x_request_ended;
     std::unique_ptr<Replica> x_replica;
-    runtime::Jobs x_requests;
-    runtime::Jobs x_stopping;
+    jobs::Jobs x_requests;
+    jobs::Jobs x_stopping;
     std::vector<std::unique_ptr<runtime::HttpServer>> x_listeners;
 };
 

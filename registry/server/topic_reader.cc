@@ -39,9 +39,9 @@ TopicReader::TopicReader(runtime::Loop& loop, runtime::Network& network, const O
     x_jobs.start(serve_catch_ups(), [](const Status&) {});
 }
 
-runtime::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
+jobs::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
     kafka::ClusterClient& cluster) {
-    CO_TRY(co_await runtime::Answer<>(
+    CO_TRY(co_await jobs::Future<>(
         [&](auto then) { cluster.refresh(std::vector{x_options.topic}, std::move(then)); }));
     const kafka::ClusterView::Topic* const topic = cluster.view().topic(x_options.topic);
     if (topic == nullptr || topic->error == kafka::ErrorCode::unknown_topic_or_partition) {
@@ -64,8 +64,8 @@ runtime::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
     co_return Leadership{topic->id, topic->partitions.begin()->second.newest_epoch.value()};
 }
 
-runtime::Job<std::int64_t> TopicReader::list_offset(kafka::ClusterClient& cluster, Leadership at,
-                                                    std::int64_t which) {
+jobs::Job<std::int64_t> TopicReader::list_offset(kafka::ClusterClient& cluster, Leadership at,
+                                                 std::int64_t which) {
     kafka::ListOffsetsRequest request{.replica_id = -1, .isolation_level = 1};
     request.topics.push_back(
         {x_options.topic, {{.current_leader_epoch = at.epoch, .timestamp = which}}});
@@ -75,7 +75,7 @@ runtime::Job<std::int64_t> TopicReader::list_offset(kafka::ClusterClient& cluste
     co_return response.topics[0].partitions[0].offset;
 }
 
-runtime::Job<> TopicReader::follow() {
+jobs::Job<> TopicReader::follow() {
     for (;;) {
         const Status read = co_await read_more();
         x_progress.notify();
@@ -91,7 +91,7 @@ runtime::Job<> TopicReader::follow() {
     }
 }
 
-runtime::Job<bool> TopicReader::is_log_intact(Leadership found) {
+jobs::Job<bool> TopicReader::is_log_intact(Leadership found) {
     if (!x_leadership || x_must_reload || found.topic_id != x_leadership->topic_id ||
         found.epoch < x_leadership->epoch ||
         std::int64_t{found.epoch} - x_leadership->epoch >= kEpochJump) {
@@ -111,7 +111,7 @@ runtime::Job<bool> TopicReader::is_log_intact(Leadership found) {
     co_return end.leader_epoch == x_replay.last_epoch() && end.end_offset >= position();
 }
 
-runtime::Job<> TopicReader::take_over(Leadership found) {
+jobs::Job<> TopicReader::take_over(Leadership found) {
     const bool is_intact = CO_TRY(co_await is_log_intact(found));
     if (!is_intact) {
         const std::int64_t start = CO_TRY(co_await list_offset(x_fetches, found, kStartOffset));
@@ -128,7 +128,7 @@ runtime::Job<> TopicReader::take_over(Leadership found) {
     co_return {};
 }
 
-runtime::Job<> TopicReader::read_more() {
+jobs::Job<> TopicReader::read_more() {
     const auto found = CO_TRY(co_await locate(x_fetches));
     if (!found) {
         x_is_loaded = true;
@@ -162,7 +162,7 @@ runtime::Job<> TopicReader::read_more() {
     co_return {};
 }
 
-runtime::Job<> TopicReader::reach_end() {
+jobs::Job<> TopicReader::reach_end() {
     const auto found = CO_TRY(co_await locate(x_questions));
     if (!found) {
         co_return {};
@@ -181,7 +181,7 @@ runtime::Job<> TopicReader::reach_end() {
     co_return {};
 }
 
-runtime::Job<> TopicReader::serve_catch_ups() {
+jobs::Job<> TopicReader::serve_catch_ups() {
     for (;;) {
         if (x_round_wanted <= x_round_done) {
             (void)co_await x_wanted.wait(kIdleTime);
@@ -197,7 +197,7 @@ runtime::Job<> TopicReader::serve_catch_ups() {
     }
 }
 
-runtime::Job<> TopicReader::catch_up(Instant deadline) {
+jobs::Job<> TopicReader::catch_up(Instant deadline) {
     const std::uint64_t round = x_rounds_begun + 1;
     x_round_wanted = round;
     x_wanted.notify();
@@ -213,7 +213,7 @@ runtime::Job<> TopicReader::catch_up(Instant deadline) {
     co_return {};
 }
 
-runtime::Job<> TopicReader::read_past(std::int64_t offset, Instant deadline) {
+jobs::Job<> TopicReader::read_past(std::int64_t offset, Instant deadline) {
     while (position() <= offset) {
         if (x_loop.now() >= deadline) {
             co_return fail(Errc::timed_out, "the committed records were not read back in time");

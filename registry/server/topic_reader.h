@@ -31,21 +31,21 @@ class TopicReader {
     const std::optional<Leadership>& leadership() const { return x_leadership; }
 
     // Ends when the state has all that was committed before this call.
-    runtime::Job<> catch_up(Instant deadline);
+    jobs::Job<> catch_up(Instant deadline);
     // Ends when the record at that offset has been read.
-    runtime::Job<> read_past(std::int64_t offset, Instant deadline);
+    jobs::Job<> read_past(std::int64_t offset, Instant deadline);
 
  private:
-    runtime::Job<> follow();
-    runtime::Job<> read_more();
-    runtime::Job<> take_over(Leadership found);
-    runtime::Job<bool> is_log_intact(Leadership found);
+    jobs::Job<> follow();
+    jobs::Job<> read_more();
+    jobs::Job<> take_over(Leadership found);
+    jobs::Job<bool> is_log_intact(Leadership found);
     // Nothing if the topic does not exist, and has never been seen.
-    runtime::Job<std::optional<Leadership>> locate(kafka::ClusterClient& cluster);
-    runtime::Job<std::int64_t> list_offset(kafka::ClusterClient& cluster, Leadership at,
-                                           std::int64_t which);
-    runtime::Job<> reach_end();
-    runtime::Job<> serve_catch_ups();
+    jobs::Job<std::optional<Leadership>> locate(kafka::ClusterClient& cluster);
+    jobs::Job<std::int64_t> list_offset(kafka::ClusterClient& cluster, Leadership at,
+                                        std::int64_t which);
+    jobs::Job<> reach_end();
+    jobs::Job<> serve_catch_ups();
 
     runtime::Loop& x_loop;
     const Options& x_options;
@@ -62,10 +62,10 @@ class TopicReader {
     std::uint64_t x_rounds_begun = 0;
     std::uint64_t x_round_wanted = 0;
     std::uint64_t x_round_done = 0;
-    Signal x_wanted;
-    Signal x_progress;
-    Signal x_pause;
-    runtime::Jobs x_jobs;
+    jobs::Signal x_wanted;
+    jobs::Signal x_progress;
+    jobs::Signal x_pause;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::registry

@@ -46,7 +46,7 @@ TopicWriter::TopicWriter(runtime::Loop& loop, runtime::Network& network, const O
       x_coordinator{kafka::CoordinatorType::transaction, options.writer_name()},
       x_pause(loop) {}
 
-runtime::Job<> TopicWriter::check_no_confluent() {
+jobs::Job<> TopicWriter::check_no_confluent() {
     const std::string& group = x_options.confluent_group;
     const auto error_of = [](const kafka::DescribeGroupsResponse& described) {
         return first_error(described.groups);
@@ -66,8 +66,8 @@ runtime::Job<> TopicWriter::check_no_confluent() {
     co_return {};
 }
 
-runtime::Job<std::string> TopicWriter::read_setting(std::string name,
-                                                    std::optional<kafka::BrokerId> broker) {
+jobs::Job<std::string> TopicWriter::read_setting(std::string name,
+                                                 std::optional<kafka::BrokerId> broker) {
     const std::string owner = broker ? std::to_string(broker->value()) : x_options.topic;
     kafka::DescribeConfigsRequest request;
     request.resources.push_back({.resource_type = broker ? kBrokerResource : kTopicResource,
@@ -88,7 +88,7 @@ runtime::Job<std::string> TopicWriter::read_setting(std::string name,
     co_return configs.empty() ? "" : configs[0].value.value_or("");
 }
 
-runtime::Job<std::optional<std::size_t>> TopicWriter::broker_number(std::string name) {
+jobs::Job<std::optional<std::size_t>> TopicWriter::broker_number(std::string name) {
     const auto& brokers = x_cluster.view().brokers();
     if (brokers.empty()) {
         co_return fail(Errc::connection_lost, "the broker does not know its cluster yet");
@@ -97,8 +97,8 @@ runtime::Job<std::optional<std::size_t>> TopicWriter::broker_number(std::string 
     co_return parse_integer<std::size_t>(text);
 }
 
-runtime::Job<> TopicWriter::create_topic() {
-    CO_TRY(co_await runtime::Answer<>(
+jobs::Job<> TopicWriter::create_topic() {
+    CO_TRY(co_await jobs::Future<>(
         [&](auto then) { x_cluster.refresh(std::vector<std::string>(), std::move(then)); }));
     const std::size_t running = x_cluster.view().brokers().size();
     auto replicas = static_cast<std::size_t>(x_options.replication_factor);
@@ -136,9 +136,9 @@ runtime::Job<> TopicWriter::create_topic() {
     co_return check_code(error_of(response), "cannot create the topic " + x_options.topic);
 }
 
-runtime::Job<bool> TopicWriter::has_transactions() {
+jobs::Job<bool> TopicWriter::has_transactions() {
     const std::string log = "__transaction_state";
-    CO_TRY(co_await runtime::Answer<>(
+    CO_TRY(co_await jobs::Future<>(
         [&](auto then) { x_cluster.refresh(std::vector{log}, std::move(then)); }));
     const kafka::ClusterView::Topic* const known = x_cluster.view().topic(log);
     if (known != nullptr && known->error != kafka::ErrorCode::unknown_topic_or_partition) {
@@ -164,7 +164,7 @@ runtime::Job<bool> TopicWriter::has_transactions() {
     co_return false;
 }
 
-runtime::Job<> TopicWriter::check_compacted() {
+jobs::Job<> TopicWriter::check_compacted() {
     const std::string policy = CO_TRY(co_await read_setting("cleanup.policy", std::nullopt));
     if (policy != "compact") {
         co_return fail(Errc::unsupported,
@@ -176,7 +176,7 @@ runtime::Job<> TopicWriter::check_compacted() {
 }
 
 // The record that it writes shows the present leader epoch to the state before an id is chosen.
-runtime::Job<> TopicWriter::fence(Instant deadline) {
+jobs::Job<> TopicWriter::fence(Instant deadline) {
     CO_TRY(co_await check_compacted());
     const bool is_transactional = CO_TRY(co_await has_transactions());
     const kafka::Target target =
@@ -201,7 +201,7 @@ runtime::Job<> TopicWriter::fence(Instant deadline) {
     co_return {};
 }
 
-runtime::Job<TopicWriter::Basis> TopicWriter::prepare(Instant deadline) {
+jobs::Job<TopicWriter::Basis> TopicWriter::prepare(Instant deadline) {
     CO_TRY(co_await check_no_confluent());
     if (x_producer && !x_producer->is_transactional) {
         const bool can_be_fenced = CO_TRY(co_await has_transactions());
@@ -241,8 +241,8 @@ Status TopicWriter::check_write(kafka::ErrorCode code) const {
     return status;
 }
 
-runtime::Job<std::int64_t> TopicWriter::produce(Producer producer,
-                                                const std::vector<Record>& records) {
+jobs::Job<std::int64_t> TopicWriter::produce(Producer producer,
+                                             const std::vector<Record>& records) {
     if (producer.is_transactional) {
         kafka::AddPartitionsToTxnRequest adding{.v3_and_below_transactional_id = x_coordinator.key,
                                                 .v3_and_below_producer_id = producer.id,
@@ -275,7 +275,7 @@ runtime::Job<std::int64_t> TopicWriter::produce(Producer producer,
     co_return response.topics[0].partitions[0].base_offset;
 }
 
-runtime::Job<> TopicWriter::commit(Producer producer) {
+jobs::Job<> TopicWriter::commit(Producer producer) {
     if (!producer.is_transactional) {
         co_return {};
     }
@@ -290,8 +290,7 @@ runtime::Job<> TopicWriter::commit(Producer producer) {
     co_return check_code(kafka::top_error(response), "cannot commit to " + x_options.topic);
 }
 
-runtime::Job<> TopicWriter::append(const std::vector<Record>& records, Basis basis,
-                                   Instant deadline) {
+jobs::Job<> TopicWriter::append(const std::vector<Record>& records, Basis basis, Instant deadline) {
     if (!x_producer) {
         co_return fail(Errc::conflict, "this replica is not prepared to write");
     }

@@ -24,11 +24,11 @@ class TopicWriter {
     // Creates the topic and fences other writers if necessary, and reads the log to its end.
     // Errors: unsupported (the topic is another registry's, a mirror or not compacted, or the
     // cluster has no transactions).
-    runtime::Job<Basis> prepare(Instant deadline);
+    jobs::Job<Basis> prepare(Instant deadline);
     // Commits the records only if they directly follow the basis, and waits until they are read.
     // Errors: conflict (nothing was committed, and a new decision may succeed). After any other
     // error the records may be committed.
-    runtime::Job<> append(const std::vector<Record>& records, Basis basis, Instant deadline);
+    jobs::Job<> append(const std::vector<Record>& records, Basis basis, Instant deadline);
 
  private:
     struct Producer {
@@ -39,19 +39,19 @@ class TopicWriter {
         std::optional<TopicReader::Leadership> leadership;
     };
 
-    runtime::Job<> check_no_confluent();
+    jobs::Job<> check_no_confluent();
     // A setting of the topic, or else of this broker.
-    runtime::Job<std::string> read_setting(std::string name, std::optional<kafka::BrokerId> broker);
+    jobs::Job<std::string> read_setting(std::string name, std::optional<kafka::BrokerId> broker);
     // A number that the brokers are configured with. Nothing if this user may not read it.
-    runtime::Job<std::optional<std::size_t>> broker_number(std::string name);
-    runtime::Job<> create_topic();
+    jobs::Job<std::optional<std::size_t>> broker_number(std::string name);
+    jobs::Job<> create_topic();
     // Errors: unsupported, if the answer is no and the options do not allow that.
-    runtime::Job<bool> has_transactions();
-    runtime::Job<> check_compacted();
-    runtime::Job<> fence(Instant deadline);
+    jobs::Job<bool> has_transactions();
+    jobs::Job<> check_compacted();
+    jobs::Job<> fence(Instant deadline);
     // Returns the offset of the first record.
-    runtime::Job<std::int64_t> produce(Producer producer, const std::vector<Record>& records);
-    runtime::Job<> commit(Producer producer);
+    jobs::Job<std::int64_t> produce(Producer producer, const std::vector<Record>& records);
+    jobs::Job<> commit(Producer producer);
     std::optional<std::string> transactional_id(bool is_transactional) const {
         return is_transactional ? std::optional(x_coordinator.key) : std::nullopt;
     }
@@ -63,7 +63,7 @@ class TopicWriter {
     kafka::ClusterClient x_cluster;
     kafka::CoordinatorOf x_coordinator;
     std::optional<Producer> x_producer;  // absent after any failure
-    Signal x_pause;
+    jobs::Signal x_pause;
 };
 
 }  // namespace millrace::registry

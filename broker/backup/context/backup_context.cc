@@ -18,8 +18,8 @@ std::optional<std::string> setting_of(const Config& config, std::string_view nam
     return is_given ? std::optional(found->second.text) : std::nullopt;
 }
 
-Answer<> BackupContext::after(Duration time) const {
-    return Answer<>([&](const auto& done) { loop().run_after(time, [done] { done({}); }); });
+Future<> BackupContext::after(Duration time) const {
+    return Future<>([&](const auto& done) { loop().run_after(time, [done] { done({}); }); });
 }
 
 Result<bucket::StoreAccess*> BackupContext::store() {
@@ -72,7 +72,7 @@ Job<> BackupContext::raise_level(kafka::Feature feature, std::int16_t level) con
     const std::string name(kafka::info_of(feature).name);
     kafka::UpdateFeaturesRequest request{.timeout_ms = kLevelTimeoutMs};
     request.feature_updates.push_back({.feature = name, .max_version_level = level});
-    const Status raised = co_await Answer<>([&](const auto& done) {
+    const Status raised = co_await Future<>([&](const auto& done) {
         services.cluster.update_features(request, [done](kafka::ErrorCode error, std::string why) {
             why = why.empty() ? std::string(kafka::name_of(error)) : why;
             done(error == kafka::ErrorCode::none ? Status() : fail(Errc::unsupported, why));

@@ -1,16 +1,20 @@
 // What the parts of broker/backup share on one broker.
 #pragma once
 
+#include "broker/api/call/backups.h"
+#include "broker/api/call/services.h"
 #include "broker/backup/format/backup.h"
-#include "broker/backup/service/backup_service.h"
+#include "broker/cluster/coordinator_reads.h"
+#include "broker/drivers/broker_clients.h"
+#include "broker/tier/service/tier_service.h"
 #include "lib/jobs/turns.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::broker::backup {
 
 using archive::Shared;
-using runtime::Answer;
-using runtime::Job;
+using jobs::Future;
+using jobs::Job;
 
 // The kinds of BackupWork, with the bodies of the request and of the response.
 enum class Work : std::int8_t {
@@ -35,6 +39,13 @@ Result<Message> message_in(BytesView body) {
     return Message::decode(in, 0);
 }
 
+struct BackupHooks {
+    // See HistoryWatch::raise_epochs_above.
+    std::function<void(std::int32_t epoch)> raise_epochs_above;
+    // This broker must give out no producer id below this one.
+    std::function<void(std::int64_t id)> set_lowest_producer_id;
+};
+
 class BackupContext {
  public:
     BackupContext(const api::Peers& own_peers, api::Services& own_services,
@@ -50,7 +61,7 @@ class BackupContext {
     runtime::Loop& loop() const { return services.loop; }
     const settings::BackupSettings& settings() const { return services.config.values().backup; }
     std::int64_t now_ms() const { return loop().wall_now().millis; }
-    Answer<> after(Duration time) const;
+    Future<> after(Duration time) const;
 
     // The store is opened at its first use. Errors of both: invalid_argument.
     Result<bucket::StoreAccess*> store();

@@ -81,7 +81,7 @@ void ControlContext::fail_when_gone(std::int32_t broker_id, const std::weak_ptr<
 }
 
 // The call begins in a later turn, because a client must not be found from the callback of one.
-Answer<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body) {
+Future<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body) {
     kafka::BackupWorkRequest request{x_controller_epoch, std::to_underlying(kind), std::move(body)};
     const auto send = [this, broker_id, kind](kafka::BackupWorkRequest sent, Done then) {
         const auto done = std::make_shared<Done>(std::move(then));
@@ -100,7 +100,7 @@ Answer<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body
             answer(fail(Errc::connection_lost, "it is not running"));
         }
     };
-    return Answer<Bytes>([&](const auto& done) {
+    return Future<Bytes>([&](const auto& done) {
         auto task = x_life.guard([send, request = std::move(request), done]() mutable {
             send(std::move(request), done);
         });
@@ -108,8 +108,8 @@ Answer<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body
     });
 }
 
-Answer<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
-    return Answer<std::int64_t>([&](const auto& done) {
+Future<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
+    return Future<std::int64_t>([&](const auto& done) {
         broker.loop().post(x_life.guard([this, broker_id, done] {
             kafka::Client* client = x_copies.find(broker_id);
             if (client == nullptr) {

@@ -18,9 +18,9 @@ class ControlContext {
     bool wants_cuts() const;
     std::vector<std::int32_t> live_brokers() const;
     // Sends work to a broker, which may be this one, and returns the body of its response.
-    Answer<Bytes> call(std::int32_t broker_id, Work kind, Bytes body);
+    Future<Bytes> call(std::int32_t broker_id, Work kind, Bytes body);
     // The bytes that bulk work may still write to a broker. An error means that they are not known.
-    Answer<std::int64_t> room_of(std::int32_t broker_id);
+    Future<std::int64_t> room_of(std::int32_t broker_id);
 
  private:
     using Done = std::function<void(Result<Bytes>)>;

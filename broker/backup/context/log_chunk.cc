@@ -134,14 +134,14 @@ Result<Chunk> read_on_thread(log::LogView& view, const ChunkRequest& request) {
 
 }  // namespace
 
-Answer<Chunk> read_chunk(log::PartitionLog& log, const ChunkRequest& request) {
+Future<Chunk> read_chunk(log::PartitionLog& log, const ChunkRequest& request) {
     const auto chunk = std::make_shared<Chunk>();
     const auto read = [chunk, request](log::LogView& view) -> Status {
         *chunk = TRY(read_on_thread(view, request));
         return {};
     };
     const std::int64_t before = std::max<std::int64_t>(request.offset - 1, 0);
-    return Answer<Chunk>([&](const auto& done) {
+    return Future<Chunk>([&](const auto& done) {
         log.look_up({.first_offset = before,
                      .last_offset = std::max(request.end_offset - 1, before),
                      .is_large = true},

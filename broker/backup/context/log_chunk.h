@@ -27,6 +27,6 @@ struct Chunk {
 
 // It also reads records below the start of the log while their segment exists, because they may have
 // been deleted since the cut. Errors: not_found, malformed, and those of PartitionLog::look_up.
-Answer<Chunk> read_chunk(log::PartitionLog& log, const ChunkRequest& request);
+Future<Chunk> read_chunk(log::PartitionLog& log, const ChunkRequest& request);
 
 }  // namespace millrace::broker::backup

@@ -1,6 +1,7 @@
 // The znode with the restores and the conflict, which every broker follows.
 #pragma once
 
+#include "broker/backup/context/backup_context.h"
 #include "broker/cluster/znodes.h"
 
 namespace millrace::broker::backup {

@@ -9,6 +9,9 @@
 
 namespace millrace::broker::archive {
 
+using jobs::Future;
+using jobs::Job;
+
 // Whether an error says that an object is missing or altered, which no retry mends.
 bool is_damage(const Error& error);
 

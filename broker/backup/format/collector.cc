@@ -178,10 +178,11 @@ Job<Collection> Collector::run(std::vector<CutName> cuts, Shared<Cut> newest,
     CO_TRY(co_await sweep_cuts(cuts));
     CO_TRY(co_await sweep_records(*newest));
     auto next = x_tiered.begin();
-    CO_TRY(co_await in_parallel(x_tiered.size(), kManifestsAtOnce, [&](std::size_t /*number*/) {
-        const auto& [id, needs] = *next++;
-        return sweep_tiered(id, needs);
-    }));
+    CO_TRY(
+        co_await jobs::in_parallel(x_tiered.size(), kManifestsAtOnce, [&](std::size_t /*number*/) {
+            const auto& [id, needs] = *next++;
+            return sweep_tiered(id, needs);
+        }));
     co_return std::move(x_result);
 }
 

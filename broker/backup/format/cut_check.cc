@@ -76,7 +76,7 @@ Job<> CutCheck::read_object(const WantedObject& object) {
     bucket::StoreAccess& store = x_backup.store();
     const std::uint64_t needed = end_of_pieces(object.pieces);
     if (x_depth == Depth::sizes) {
-        const std::uint64_t size = CO_TRY(co_await Answer<std::uint64_t>(
+        const std::uint64_t size = CO_TRY(co_await Future<std::uint64_t>(
             [&](const auto& done) { store.store().size_of(object.key, done); }));
         co_return size < needed ? wrong_size(object.key, size, needed) : Status();
     }
@@ -192,10 +192,10 @@ Job<Findings> CutCheck::check(CutName name) {
     for (const WantedObject& object : objects) {
         x_progress->total_bytes += static_cast<std::int64_t>(object.bytes);
     }
-    CO_TRY(co_await in_parallel(objects.size(),
-                                x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
-                                [&](std::size_t i) { return check_object(objects[i]); }));
-    CO_TRY(co_await in_parallel(
+    CO_TRY(co_await jobs::in_parallel(
+        objects.size(), x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
+        [&](std::size_t i) { return check_object(objects[i]); }));
+    CO_TRY(co_await jobs::in_parallel(
         tiered.size(), x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
         [&](std::size_t i) { return check_tiered(tiered[i], name.number); }));
     co_return x_findings;

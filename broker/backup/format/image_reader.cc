@@ -63,7 +63,7 @@ Job<SharedBytes> ImageReader::next_tiered(std::int64_t limit) {
     co_return take_batches(bytes, std::min({reached, segment.end_offset, limit}));
 }
 
-Answer<SharedBytes> ImageReader::request(const Piece& piece) const {
+Future<SharedBytes> ImageReader::request(const Piece& piece) const {
     return x_backup.store().get_range(
         x_backup.keys().records(x_id.topic_id, object_of(piece), piece.is_shared),
         {piece.position, piece.size});
@@ -76,7 +76,7 @@ Job<SharedBytes> ImageReader::next_piece() {
         x_offset = x_image->uploaded_end;
         co_return SharedBytes();
     }
-    Answer<SharedBytes> answer = x_ahead ? *std::exchange(x_ahead, std::nullopt) : request(*at);
+    Future<SharedBytes> answer = x_ahead ? *std::exchange(x_ahead, std::nullopt) : request(*at);
     if (std::next(at) != pieces.end()) {
         x_ahead = request(*std::next(at));
     }

@@ -17,7 +17,7 @@ class ImageReader {
  private:
     Job<SharedBytes> next_tiered(std::int64_t limit);
     Job<SharedBytes> next_piece();
-    Answer<SharedBytes> request(const Piece& piece) const;
+    Future<SharedBytes> request(const Piece& piece) const;
     Result<SharedBytes> take_batches(const SharedBytes& bytes, std::int64_t limit);
 
     Backup x_backup;
@@ -26,7 +26,7 @@ class ImageReader {
     std::int64_t x_offset;
     std::optional<TieredPart> x_tiered;
     std::optional<std::pair<bucket::Stamp, bucket::SegmentIndex>> x_index;
-    std::optional<Answer<SharedBytes>> x_ahead;  // the piece behind the last one
+    std::optional<Future<SharedBytes>> x_ahead;  // the piece behind the last one
 };
 
 }  // namespace millrace::broker::archive

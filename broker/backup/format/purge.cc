@@ -115,8 +115,8 @@ Job<> erase_from_packs(PackErasure& erasure) {
                 packs.push_back(object);
                 progress.total_bytes += static_cast<std::int64_t>(object.size);
             }));
-        CO_TRY(co_await in_parallel(packs.size(), kPacksAtOnce,
-                                    [&](std::size_t i) { return erasure.erase(packs[i]); }));
+        CO_TRY(co_await jobs::in_parallel(packs.size(), kPacksAtOnce,
+                                          [&](std::size_t i) { return erasure.erase(packs[i]); }));
     }
 }
 

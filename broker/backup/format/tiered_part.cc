@@ -50,7 +50,7 @@ Job<> TieredPart::read_page(bucket::PageEntry entry, bucket::RemoteSegments& int
 
 Job<bucket::RemoteSegments> TieredPart::read_lineage(const bucket::Lineage& lineage) {
     std::vector<bucket::RemoteSegments> pages(lineage.pages.size());
-    CO_TRY(co_await in_parallel(pages.size(), kPagesAtOnce, [&](std::size_t i) {
+    CO_TRY(co_await jobs::in_parallel(pages.size(), kPagesAtOnce, [&](std::size_t i) {
         return read_page(lineage.pages[i], pages[i]);
     }));
     pages.push_back(lineage.recent);

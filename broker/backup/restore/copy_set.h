@@ -23,7 +23,7 @@ class CopySet {
     struct Source {
         std::optional<Result<archive::Cut>> cut;  // nothing while it is being read
         Instant used_at{};
-        runtime::Jobs load;
+        jobs::Jobs load;
     };
     struct Copy {
         std::unique_ptr<PartitionCopy> copy;

@@ -86,7 +86,7 @@ Job<> CopyWatch::run(std::function<Job<>()> check) {
         const Bytes body = body_of(x_orders);
         const std::vector<std::int32_t> brokers = x_context.live_brokers();
         std::string problem;
-        CO_TRY(co_await archive::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
+        CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
             return ask(brokers[i], body, problem);
         }));
         x_problem = problem.empty() ? why_waiting() : problem;

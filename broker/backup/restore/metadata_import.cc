@@ -123,7 +123,7 @@ Job<> import_metadata(Znodes& znodes, const MetadataNodes& nodes) {
         }
     }
     for (const auto& level : by_depth) {
-        CO_TRY(co_await archive::in_parallel(
+        CO_TRY(co_await jobs::in_parallel(
             level.second.size(), kZnodesWrittenAtOnce, [&](std::size_t i) {
                 return import_node(znodes, level.second[i]->first, level.second[i]->second);
             }));

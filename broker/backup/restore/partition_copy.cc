@@ -67,13 +67,13 @@ Job<> PartitionCopy::run() {
 
 Job<> PartitionCopy::attempt() {
     CO_TRY(co_await await_adoption());
-    tier::Turns::Turn large;
+    jobs::Turns::Turn large;
     const std::int64_t own_end = CO_TRY(led())->log().log_end_offset();
     if (own_end < std::min(x_plan.image->tier.end_offset, x_end) ||
         archive::piece_bytes(*x_plan.image, own_end) > kSmallPartitionBytes) {
         large = CO_TRY(co_await x_turns.large.take());
     }
-    const tier::Turns::Turn turn = CO_TRY(co_await x_turns.all.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_turns.all.take());
     CO_TRY(co_await copy_records());
     CO_TRY(co_await reach_end());
     CO_TRY(co_await end_transactions());
@@ -92,7 +92,7 @@ Job<> PartitionCopy::await_adoption() {
     const std::string key =
         archive::manifest_key(x_context.services.cluster_id, x_plan.source,
                               archive::adopted_stamp(x_plan.source, x_plan.epoch_floor));
-    const auto size = co_await Answer<std::uint64_t>(
+    const auto size = co_await Future<std::uint64_t>(
         [&](const auto& done) { x_plan.backup.store().store().size_of(key, done); });
     if (!size) {
         co_return size.error().code == Errc::not_found ? Status() : fail(size.error());

@@ -25,8 +25,8 @@ struct CopyPlan {
 struct CopyTurns {
     static constexpr std::size_t kAll = 32;
     static constexpr std::size_t kLarge = 3;
-    tier::Turns all;
-    tier::Turns large;
+    jobs::Turns all;
+    jobs::Turns large;
 };
 
 class PartitionCopy {
@@ -57,7 +57,7 @@ class PartitionCopy {
     std::int64_t x_end = archive::restored_end(*x_plan.image);
     std::int64_t x_start = std::min(x_plan.image->start_offset, x_end);
     std::string x_problem;
-    runtime::Jobs x_job;
+    jobs::Jobs x_job;
 };
 
 }  // namespace millrace::broker::backup

@@ -189,7 +189,7 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
 }
 
 Job<> resume_link(api::Services& services, std::string name) {
-    const auto answer = CO_TRY(co_await Answer<kafka::AlterLinkResponse>([&](const auto& done) {
+    const auto answer = CO_TRY(co_await Future<kafka::AlterLinkResponse>([&](const auto& done) {
         services.links->alter(
             {.name = name, .action = std::to_underlying(kafka::LinkAction::resume)}, done);
     }));

@@ -277,7 +277,7 @@ Job<TieredBytes> RestoreRun::place_all_tiered() {
         }
     }
     TieredBytes bytes;
-    CO_TRY(co_await archive::in_parallel(tiered.size(), kPartitionsReadAtOnce, [&](std::size_t i) {
+    CO_TRY(co_await jobs::in_parallel(tiered.size(), kPartitionsReadAtOnce, [&](std::size_t i) {
         return place_tiered(tiered[i], *x_topics.at(tiered[i].topic_id), bytes);
     }));
     co_return bytes;
@@ -315,8 +315,8 @@ std::vector<controller::TopicPlan> RestoreRun::plans() const {
 
 Job<> RestoreRun::create_topics() {
     const auto plans = this->plans();
-    CO_TRY(co_await archive::in_parallel(plans.size(), kTopicsWrittenAtOnce,
-                                         [&](std::size_t i) { return create_topic(plans[i]); }));
+    CO_TRY(co_await jobs::in_parallel(plans.size(), kTopicsWrittenAtOnce,
+                                      [&](std::size_t i) { return create_topic(plans[i]); }));
     co_return co_await update([](kafka::RestoreOrder& order) { order.has_topics = true; });
 }
 
@@ -357,7 +357,7 @@ Job<OpenTransactions> RestoreRun::read_transactions() {
     OpenTransactions all;
     for (const auto& topic : x_cut->topics) {
         if (topic.second->name == kafka::kTransactionTopic) {
-            CO_TRY(co_await archive::in_parallel(
+            CO_TRY(co_await jobs::in_parallel(
                 topic.second->partitions.size(), kPartitionsReadAtOnce, [&](std::size_t i) {
                     return replay_transactions({topic.first, static_cast<std::int32_t>(i)}, all);
                 }));
@@ -391,7 +391,7 @@ Job<> RestoreRun::copy() {
 Job<> RestoreRun::open() {
     CO_TRY(co_await check_topic_exists());
     auto next = x_topics.begin();
-    CO_TRY(co_await archive::in_parallel(
+    CO_TRY(co_await jobs::in_parallel(
         x_topics.size(), kTopicsWrittenAtOnce, [&](std::size_t /*number*/) {
             const archive::Topic& topic = *(next++)->second;
             const auto mirror =

@@ -50,7 +50,7 @@ class RestoreRun {
     // The first figures of the present state, from which the rate is taken.
     mutable std::optional<std::pair<Instant, std::int64_t>> x_first_progress;
     std::string x_problem;
-    runtime::Jobs x_job;
+    jobs::Jobs x_job;
 };
 
 }  // namespace millrace::broker::backup

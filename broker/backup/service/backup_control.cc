@@ -103,7 +103,7 @@ Job<CommandTickets::Response> BackupControl::perform(kafka::RunBackupCommandRequ
         }
         co_return response;
     }
-    const tier::Turns::Turn turn = CO_TRY(co_await x_orders.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_orders.take());
     if (action == kafka::BackupAction::restore) {
         co_return co_await order_restore(x_context, request, x_taker ? x_taker->whole_at_ms() : -1);
     }

@@ -31,7 +31,7 @@ class BackupControl {
     ControlContext x_context;
     std::unique_ptr<CutTaker> x_taker;
     std::map<std::int64_t, std::unique_ptr<RestoreRun>> x_restores;
-    tier::Turns x_orders;  // one changes the record at a time
+    jobs::Turns x_orders;  // one changes the record at a time
     CommandTickets x_tickets;
     std::string x_problem;
     std::string x_logged_problem;
@@ -39,7 +39,7 @@ class BackupControl {
     std::optional<Result<std::vector<archive::Pin>>> x_pins;
     Instant x_surveyed_at{};
     bool x_has_ended_chain = false;
-    runtime::Jobs x_survey;
+    jobs::Jobs x_survey;
 };
 
 }  // namespace millrace::broker::backup

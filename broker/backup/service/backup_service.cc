@@ -246,7 +246,7 @@ class BrokerBackups final : public BackupService {
         auto orders = CO_TRY(message_in<kafka::UploadOrders>(body));
         const archive::Backup backup = CO_TRY(x_context.backup_of(services().cluster_id));
         if (!x_has_seen_marker) {
-            const auto size = co_await Answer<std::uint64_t>([&](const auto& done) {
+            const auto size = co_await Future<std::uint64_t>([&](const auto& done) {
                 backup.store().store().size_of(backup.keys().marker(), done);
             });
             CO_TRY(with_context("its bucket must be that of the controller", size));
@@ -268,7 +268,7 @@ class BrokerBackups final : public BackupService {
     PositionHold x_hold{x_context};
     CopySet x_copies{x_context};
     WorkReply x_upload_reply;
-    runtime::Jobs x_upload;
+    jobs::Jobs x_upload;
     std::unique_ptr<BackupControl> x_control;  // null unless this broker is the controller
     std::int32_t x_control_epoch = 0;
     bool x_is_asked = false;  // a command has come, though no setting asks for a backup

@@ -1,20 +1,9 @@
 // Backups and restores on one broker. Without its settings and its feature level it does nothing.
 #pragma once
 
-#include "broker/api/call/backups.h"
-#include "broker/api/call/services.h"
-#include "broker/cluster/coordinator_reads.h"
-#include "broker/drivers/broker_clients.h"
-#include "broker/tier/service/tier_service.h"
+#include "broker/backup/context/backup_context.h"
 
 namespace millrace::broker::backup {
-
-struct BackupHooks {
-    // See HistoryWatch::raise_epochs_above.
-    std::function<void(std::int32_t epoch)> raise_epochs_above;
-    // This broker must give out no producer id below this one.
-    std::function<void(std::int64_t id)> set_lowest_producer_id;
-};
 
 class BackupService : public api::Backups {
  public:

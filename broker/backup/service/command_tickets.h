@@ -33,7 +33,7 @@ class CommandTickets {
 
     runtime::Loop& x_loop;
     std::map<std::int64_t, Ticket> x_tickets;
-    runtime::Jobs x_jobs;
+    jobs::Jobs x_jobs;
 };
 
 template <class Response>

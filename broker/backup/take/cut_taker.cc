@@ -117,7 +117,7 @@ Job<> CutTaker::keep_cutting() {
         const Instant due = retries              ? loop.now() + std::min(interval, kSoonRetry)
                             : !x_waiters.empty() ? loop.now()
                                                  : began + interval;
-        (void)co_await Answer<>([&](const auto& done) {
+        (void)co_await Future<>([&](const auto& done) {
             x_wake = done;
             loop.run_at(due, [done] { done({}); });
         });
@@ -148,7 +148,7 @@ Job<> CutTaker::run_orders_of(archive::CutDraft& draft, std::int32_t broker, Ins
 
 Job<> CutTaker::run_orders(archive::CutDraft& draft, Instant deadline) {
     const std::vector<std::int32_t> brokers = draft.busy_brokers();
-    co_return co_await archive::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
+    co_return co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
         return run_orders_of(draft, brokers[i], deadline);
     });
 }

@@ -53,7 +53,7 @@ class CutTaker {
     std::vector<std::function<void()>> x_waiters;
     std::size_t x_answered_waiters = 0;  // the first ones, which came before the present hold
     std::function<void(Status)> x_wake;
-    runtime::Jobs x_jobs;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::broker::backup

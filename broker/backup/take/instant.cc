@@ -22,7 +22,7 @@ Job<Bodies> ask_all(ControlContext& context, Bodies brokers, Work kind, kafka::H
             ids.insert(id == context.services.broker_id ? ids.end() : ids.begin(), id);
         }
     }
-    std::vector<Answer<Bytes>> answers;
+    std::vector<Future<Bytes>> answers;
     answers.reserve(ids.size());
     for (const std::int32_t id : ids) {
         answers.push_back(context.call(id, kind, body_of(order)));

@@ -77,7 +77,7 @@ Job<> MetadataExport::read_topics(archive::CutDraft& draft, bool reads_all) {
         }
     }
     std::set<kafka::Uuid> gone;
-    CO_TRY(co_await archive::in_parallel(topics.size(), kZnodesReadAtOnce, [&](std::size_t i) {
+    CO_TRY(co_await jobs::in_parallel(topics.size(), kZnodesReadAtOnce, [&](std::size_t i) {
         return read_topic(draft, topics[i].first, topics[i].second, gone);
     }));
     for (const kafka::Uuid& id : gone) {
@@ -107,7 +107,7 @@ Job<MetadataExport::Nodes> MetadataExport::read_nodes() {
     Nodes nodes;
     for (std::vector<std::string> level = exported_roots(); !level.empty();) {
         std::vector<std::string> children;
-        CO_TRY(co_await archive::in_parallel(level.size(), kZnodesReadAtOnce, [&](std::size_t i) {
+        CO_TRY(co_await jobs::in_parallel(level.size(), kZnodesReadAtOnce, [&](std::size_t i) {
             return read_node(level[i], nodes, children);
         }));
         level = std::move(children);

@@ -36,7 +36,7 @@ class PieceWriter {
     std::int64_t x_birth;
     OpenObject x_pack;
     OpenObject x_of_topic;
-    std::deque<std::pair<Answer<>, std::size_t>> x_puts;  // with their sizes
+    std::deque<std::pair<Future<>, std::size_t>> x_puts;  // with their sizes
 };
 
 }  // namespace millrace::broker::backup

@@ -251,8 +251,8 @@ void SegmentRepair::plan_final_cut(LogParts& log, Next next) {
         copies.put(std::move(repaired));
         copies.set_end(self->x_rewrite->end_offset());
         // Later snapshots may have been built across the damage, and the rebuild removes them.
-        const Status planned =
-            plan_cut(view, copies.end_offset(), damaged->base_offset(), self->x_cut.emplace());
+        const Status planned = plan_truncation(view, copies.end_offset(), damaged->base_offset(),
+                                               self->x_cut.emplace());
         copies.put(damaged);  // the log must not take over what was found in the new files
         return planned;
     };
@@ -296,7 +296,7 @@ Status SegmentRepair::install_files(LogParts& log) {
     // A leader may have begun its epoch at the log end, and only an ordered truncation ends that.
     const auto begun =
         x_pending_cut ? std::nullopt : log.epochs().start_after(log.segments().end_offset() - 1);
-    TRY(apply_cut(log, std::move(*x_cut)));
+    TRY(apply_truncation(log, std::move(*x_cut)));
     if (begun) {
         log.epochs().assign(begun->epoch, begun->start_offset);
     }

@@ -69,7 +69,7 @@ class SegmentRepair : public std::enable_shared_from_this<SegmentRepair> {
     std::unique_ptr<SegmentRewrite> x_rewrite;
     std::optional<StateRebuild> x_rebuild;
     bool x_awaits_checkpoints = false;
-    std::optional<CutPlan> x_cut;
+    std::optional<TruncationPlan> x_cut;
 };
 
 }  // namespace millrace::broker::log

@@ -52,7 +52,7 @@ Status drop_segments_behind(LogParts& log, std::int64_t base_offset) {
     return {};
 }
 
-Status cut_files(LogParts& log, CutPlan plan) {
+Status cut_files(LogParts& log, TruncationPlan plan) {
     const std::int64_t new_end = plan.end_offset;
     log.durability().leave_journal(new_end);
     if (log.tier().is_marked() && new_end < log.segments().start_offset()) {
@@ -95,7 +95,7 @@ Status drop_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iter
     return {};
 }
 
-Status apply_cut(LogParts& log, CutPlan plan) {
+Status apply_truncation(LogParts& log, TruncationPlan plan) {
     log.truncations().forget_pending();
     if (!plan.active && log.segments().has_remote_part()) {
         log.life().set_suspect(true);  // it gives up more than the cut has asked for

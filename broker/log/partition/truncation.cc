@@ -26,28 +26,28 @@ std::optional<std::int64_t> restart_offset(const SegmentSet& segments, std::int6
     return std::min(end_offset, segments.start_offset());
 }
 
-struct CutPlace {
+struct TruncationPlace {
     std::uint64_t position = 0;
     std::int64_t end_offset = 0;
 };
 
 // Damage before the offset hides the place of the cut. A cut at the damage would delete records
 // that nobody has ordered deleted, so the truncation waits for the repair.
-Result<CutPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::int64_t end_offset,
-                          CutPlan& plan) {
+Result<TruncationPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::int64_t end_offset,
+                                 TruncationPlan& plan) {
     Segment& segment = *at->second;
     TRY(segment.ensure_indexes(view.config().index_interval_bytes));
     const BatchSearch found = TRY(segment.search(end_offset, view.segments().end_of(at)));
     if (found.place) {
         const std::int64_t end = std::min(end_offset, found.place->header.base_offset);
         // Damaged bytes before the first offset of the segment hold no record.
-        return CutPlace{end == at->first ? 0 : found.place->position, end};
+        return TruncationPlace{end == at->first ? 0 : found.place->position, end};
     }
     if (!found.fault || end_offset == view.segments().end_of(at)) {
-        return CutPlace{segment.size(), end_offset};
+        return TruncationPlace{segment.size(), end_offset};
     }
     if (found.fault->offset >= end_offset) {
-        return CutPlace{found.fault->position, end_offset};
+        return TruncationPlace{found.fault->position, end_offset};
     }
     plan.is_behind_damage = true;
     return fail(segment.note_damage(*found.fault));
@@ -55,7 +55,8 @@ Result<CutPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::int64_t e
 
 }  // namespace
 
-Status plan_cut(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot, CutPlan& plan) {
+Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
+                       TruncationPlan& plan) {
     if (const auto restart = restart_offset(view.segments(), end_offset)) {
         plan.end_offset = *restart;
         return {};
@@ -122,7 +123,7 @@ void Truncations::attempt() {
         }
         end({});
     } else if (const auto restart = restart_offset(x_log.segments(), end_offset)) {
-        end(apply_cut(x_log, {.end_offset = *restart}));
+        end(apply_truncation(x_log, {.end_offset = *restart}));
     } else {
         // The plan reads producer snapshots by their names, so these must be written first.
         x_log.queue()->after(while_ordered([this](const Status& /*status*/) { plan(); }));
@@ -134,18 +135,18 @@ void Truncations::attempt_later() {
 }
 
 void Truncations::plan() {
-    const auto plan = std::make_shared<CutPlan>();
+    const auto plan = std::make_shared<TruncationPlan>();
     look_up(
         x_log,
         {.last_offset = x_order->end_offset,
          .is_wanted = [order = std::weak_ptr(x_order)] { return !order.expired(); }},
         [plan, end_offset = x_order->end_offset](LogView& view) {
-            return plan_cut(view, end_offset, kNoLimit, *plan);
+            return plan_truncation(view, end_offset, kNoLimit, *plan);
         },
         while_ordered([this, plan](const Status& status) { planned(status, std::move(*plan)); }));
 }
 
-void Truncations::planned(const Status& status, CutPlan plan) {
+void Truncations::planned(const Status& status, TruncationPlan plan) {
     const Errc error = status ? Errc{} : status.error().code;
     if (!status &&
         (error == Errc::busy || error == Errc::conflict || error == Errc::shutting_down)) {
@@ -160,7 +161,7 @@ void Truncations::planned(const Status& status, CutPlan plan) {
                 !x_log.segments().at(plan.active->base_offset()).has_indexes_of(*plan.active))) {
         attempt_later();
     } else {
-        end(apply_cut(x_log, std::move(plan)));
+        end(apply_truncation(x_log, std::move(plan)));
     }
 }
 

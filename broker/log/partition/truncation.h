@@ -12,7 +12,7 @@
 
 namespace millrace::broker::log {
 
-struct CutPlan {
+struct TruncationPlan {
     std::int64_t end_offset = 0;
     // A copy of the segment that becomes the active one, already cut. Null if no record stays.
     std::shared_ptr<Segment> active = nullptr;
@@ -23,11 +23,12 @@ struct CutPlan {
 
 // Runs on a view that begins with the first segment of the log. Snapshots above last_snapshot are
 // not used, and do not stay. Errors: those of a read.
-Status plan_cut(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot, CutPlan& plan);
+Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
+                       TruncationPlan& plan);
 
 // These three are in truncate.cc. For a cut, the segments of the view must be unchanged, and an
 // error takes the log offline.
-Status apply_cut(LogParts& log, CutPlan plan);
+Status apply_truncation(LogParts& log, TruncationPlan plan);
 // Drops all records, and begins an empty segment at the offset.
 Status restart_log_at(LogParts& log, std::int64_t offset);
 // What a restarted log knows about the offsets below its segment.
@@ -72,7 +73,7 @@ class Truncations {
     void attempt();
     void attempt_later();
     void plan();
-    void planned(const Status& status, CutPlan plan);
+    void planned(const Status& status, TruncationPlan plan);
     void end(const Status& status);
 
     LogParts& x_log;

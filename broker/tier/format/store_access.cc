@@ -15,23 +15,23 @@ auto as_read_error(const auto& done) {
 
 }  // namespace
 
-Answer<> StoreAccess::put(const std::string& key, SharedBytes body) {
-    return Answer<>([&](const auto& done) { x_store->put(key, std::move(body), done); });
+Future<> StoreAccess::put(const std::string& key, SharedBytes body) {
+    return Future<>([&](const auto& done) { x_store->put(key, std::move(body), done); });
 }
 
-Answer<SharedBytes> StoreAccess::get(const std::string& key, std::uint64_t bytes_max) {
-    return Answer<SharedBytes>(
+Future<SharedBytes> StoreAccess::get(const std::string& key, std::uint64_t bytes_max) {
+    return Future<SharedBytes>(
         [&](const auto& done) { x_store->get(key, bytes_max, as_read_error(done)); });
 }
 
-Answer<SharedBytes> StoreAccess::get_range(const std::string& key, object_store::Range range) {
-    return Answer<SharedBytes>(
+Future<SharedBytes> StoreAccess::get_range(const std::string& key, object_store::Range range) {
+    return Future<SharedBytes>(
         [&](const auto& done) { x_store->get_range(key, range, as_read_error(done)); });
 }
 
-Answer<object_store::Listing> StoreAccess::list(const std::string& prefix,
+Future<object_store::Listing> StoreAccess::list(const std::string& prefix,
                                                 const std::string& token) {
-    return Answer<object_store::Listing>(
+    return Future<object_store::Listing>(
         [&](const auto& done) { x_store->list(prefix, token, done); });
 }
 
@@ -41,7 +41,7 @@ Job<> StoreAccess::remove(std::string partition_prefix, std::vector<ObjectName> 
         if (name.kind == ObjectKind::upload) {
             const std::string key =
                 key_of(partition_prefix, {ObjectKind::segment, name.stamp, name.base_offset});
-            CO_TRY(co_await Answer<>([&](const auto& done) { x_store->abort_uploads(key, done); }));
+            CO_TRY(co_await Future<>([&](const auto& done) { x_store->abort_uploads(key, done); }));
         }
         keys.push_back(key_of(partition_prefix, name));
     }
@@ -52,7 +52,7 @@ Job<> StoreAccess::remove_keys(std::vector<std::string> keys) {
     for (std::span<const std::string> left = keys; !left.empty();) {
         const auto some = left.first(std::min(left.size(), object_store::kRemovedAtOnceMax));
         left = left.subspan(some.size());
-        CO_TRY(co_await Answer<>(
+        CO_TRY(co_await Future<>(
             [&](const auto& done) { x_store->remove({some.begin(), some.end()}, done); }));
     }
     co_return {};

@@ -12,14 +12,14 @@
 
 namespace millrace::broker::bucket {
 
-using runtime::Answer;
-using runtime::Job;
+using jobs::Future;
+using jobs::Job;
 
 // Runs work with submit, which is given two tasks as DiskPool takes them. The work must own all
 // that it uses, because its job may be destroyed meanwhile.
 template <class T, class Submit, class Work>
-Answer<T> off_the_loop(Submit submit, Work work) {
-    return Answer<T>([&](const auto& done) {
+Future<T> off_the_loop(Submit submit, Work work) {
+    return Future<T>([&](const auto& done) {
         const auto result = std::make_shared<std::optional<Result<T>>>();
         submit([result, work = std::move(work)]() mutable { *result = work(); },
                [result, done] { done(**std::move(result)); });
@@ -33,10 +33,10 @@ class StoreAccess {
 
     object_store::Store& store() const { return *x_store; }
 
-    Answer<> put(const std::string& key, SharedBytes body);
-    Answer<SharedBytes> get(const std::string& key, std::uint64_t bytes_max);
-    Answer<SharedBytes> get_range(const std::string& key, object_store::Range range);
-    Answer<object_store::Listing> list(const std::string& prefix, const std::string& token);
+    Future<> put(const std::string& key, SharedBytes body);
+    Future<SharedBytes> get(const std::string& key, std::uint64_t bytes_max);
+    Future<SharedBytes> get_range(const std::string& key, object_store::Range range);
+    Future<object_store::Listing> list(const std::string& prefix, const std::string& token);
     // Calls visit for each object below a prefix.
     Job<> visit(std::string prefix, std::function<void(const object_store::Object&)> visitor);
     Job<> remove_keys(std::vector<std::string> keys);
@@ -45,7 +45,7 @@ class StoreAccess {
 
     // For checksums and decompression.
     template <class T, class Work>
-    Answer<T> compute(Work work) {
+    Future<T> compute(Work work) {
         return off_the_loop<T>(
             [this](runtime::Task task, runtime::Task then) {
                 x_pool.submit_to(x_threads, std::move(task), std::move(then));

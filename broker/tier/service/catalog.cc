@@ -41,8 +41,8 @@ Result<log::PartitionLog*> Catalog::log() const {
     return &TRY(partition())->log();
 }
 
-Answer<> Catalog::look_up(const log::LookUpRange& range, log::LookUpWork work) const {
-    return Answer<>([&](const auto& done) {
+Future<> Catalog::look_up(const log::LookUpRange& range, log::LookUpWork work) const {
+    return Future<>([&](const auto& done) {
         if (const auto found = log()) {
             (*found)->look_up(range, std::move(work), done);
         } else {

@@ -44,7 +44,7 @@ class Catalog {
     Result<replica::Partition*> partition() const;
     Result<log::PartitionLog*> log() const;
     // Runs work on a read thread of the log, and must own all that it uses.
-    Answer<> look_up(const log::LookUpRange& range, log::LookUpWork work) const;
+    Future<> look_up(const log::LookUpRange& range, log::LookUpWork work) const;
     // Raises the start of the log, as far as its high watermark allows.
     void raise_start(std::int64_t offset) const;
 

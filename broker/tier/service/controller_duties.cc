@@ -85,7 +85,7 @@ Job<> ControllerDuties::raise_level() {
     kafka::UpdateFeaturesRequest request{.timeout_ms = kRaiseTimeoutMs};
     request.feature_updates.push_back(
         {.feature = std::string(info.name), .max_version_level = info.max_level});
-    const Status raised = co_await Answer<>([&](const auto& done) {
+    const Status raised = co_await Future<>([&](const auto& done) {
         x_services.cluster.update_features(
             request, [done](kafka::ErrorCode error, std::string why) {
                 why = why.empty() ? std::string(kafka::name_of(error)) : why;
@@ -151,7 +151,7 @@ Job<> ControllerDuties::remove_objects(kafka::Uuid id, object_store::Listing pag
     if (keys.empty()) {
         co_return {};
     }
-    co_return co_await Answer<>([&](const auto& done) { x_store->store().remove(keys, done); });
+    co_return co_await Future<>([&](const auto& done) { x_store->store().remove(keys, done); });
 }
 
 void ControllerDuties::report(kafka::Dependents& out) const {

@@ -11,6 +11,11 @@
 
 namespace millrace::broker::tier {
 
+using bucket::off_the_loop;
+using bucket::StoreAccess;
+using jobs::Future;
+using jobs::Job;
+
 class ControllerDuties {
  public:
     // The store is null on a broker without a bucket.
@@ -36,7 +41,7 @@ class ControllerDuties {
     Instant x_due{};
     std::map<kafka::Uuid, Instant> x_deleted_since;
     std::string x_problem;
-    runtime::Jobs x_pass;
+    jobs::Jobs x_pass;
 };
 
 }  // namespace millrace::broker::tier

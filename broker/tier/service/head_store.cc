@@ -75,8 +75,8 @@ void HeadStore::watch() {
 
 // A client that is destroyed calls nobody, so detach answers for it.
 template <class T, class Call>
-Answer<zk::Answer<T>> HeadStore::ask(Call call) {
-    return Answer<zk::Answer<T>>([&](const auto& done) {
+Future<zk::Answer<T>> HeadStore::ask(Call call) {
+    return Future<zk::Answer<T>>([&](const auto& done) {
         const auto refuse = [done] { done(zk::Answer<T>{zk::ErrorCode::session_expired}); };
         if (x_client == nullptr) {
             refuse();

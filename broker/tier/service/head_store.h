@@ -10,11 +10,17 @@
 
 #include "broker/cluster/coordinator_reads.h"
 #include "broker/tier/format/head.h"
+#include "broker/tier/format/store_access.h"
 #include "lib/jobs/turns.h"
 #include "lib/kafka/ids.h"
 #include "lib/zk/client.h"
 
 namespace millrace::broker::tier {
+
+using bucket::off_the_loop;
+using bucket::StoreAccess;
+using jobs::Future;
+using jobs::Job;
 
 struct PartitionKey {
     kafka::TopicPartition id;
@@ -56,7 +62,7 @@ class HeadStore {
 
     void watch();
     template <class T, class Call>
-    Answer<zk::Answer<T>> ask(Call call);
+    Future<zk::Answer<T>> ask(Call call);
     Job<Stored> read_stored(PartitionKey key);
     Job<bool> create(std::string path, Bytes data);
     Job<> remove_node(std::string path);

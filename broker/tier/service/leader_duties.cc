@@ -363,7 +363,7 @@ Job<> LeaderDuties::upload() {
     if (!next_upload(*CO_TRY(x_ledger.led_log()), x_ledger.manifest()->current)) {
         co_return {};
     }
-    Turns::Turn turn = CO_TRY(co_await x_catalog.context().copies.take());
+    jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().copies.take());
     bucket::Manifest next = *x_ledger.manifest();
     keep_higher_start(next, *CO_TRY(x_ledger.led_log()));
     const std::uint64_t bytes_max = next.current.bytes() + kBytesPerCommitUsual;

@@ -173,7 +173,7 @@ Job<> Ledger::open() {
     }
     x_catalog.keep(nullptr);
     CO_TRY(co_await claim());
-    const Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
     const auto found = CO_TRY(co_await find_manifest());
     const bucket::Head& head = *x_catalog.head();
     const bool is_nothing =
@@ -253,7 +253,7 @@ Job<> Ledger::write_manifest(bucket::Manifest next, Names garbage) {
 }
 
 Job<> Ledger::commit(bucket::Manifest next, Names garbage) {
-    const Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
     const Status written = co_await write_manifest(std::move(next), std::move(garbage));
     if (!written) {
         expect_orphans();
@@ -287,7 +287,7 @@ Job<> Ledger::collect() {
     if (collection_due() > context.now()) {
         co_return {};
     }
-    const Turns::Turn turn = CO_TRY(co_await context.errands.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await context.errands.take());
     Names names;
     std::ptrdiff_t due = 0;
     for (; due < std::ssize(x_garbage) && x_garbage.begin()[due].due <= context.now(); ++due) {
@@ -307,7 +307,7 @@ Job<> Ledger::collect() {
                                           static_cast<std::uint64_t>(pause_max.count())));
         co_return {};
     }
-    const Turns::Turn sweeping = CO_TRY(co_await context.sweeps.take());
+    const jobs::Turns::Turn sweeping = CO_TRY(co_await context.sweeps.take());
     co_return co_await sweep();
 }
 

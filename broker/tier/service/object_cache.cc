@@ -70,14 +70,14 @@ Job<ObjectCache::Items> ObjectCache::load_blocks(SegmentPlace place,
 Job<Bytes> ObjectCache::state(SegmentPlace place) {
     const bucket::RemoteSegment& segment = place.segment;
     const std::string key = place.key();
-    const Turns::Turn turn = CO_TRY(co_await x_turns.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_turns.take());
     const SharedBytes bytes = CO_TRY(co_await x_store.get_range(
         key, {segment.bytes + segment.index_bytes, segment.state_bytes}));
     co_return naming_object(key, bucket::decode_state(bytes.view(), segment.stamp));
 }
 
 Job<ObjectCache::Items> ObjectCache::in_turn(Job<Items> load) {
-    const Turns::Turn turn = CO_TRY(co_await x_turns.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_turns.take());
     co_return co_await load;
 }
 
@@ -154,7 +154,7 @@ Job<Shared<T>> ObjectCache::obtain(Key key, std::uint64_t bytes, Job<Items> load
         if (loading == x_entries.end()) {
             co_return fail(Errc::busy, "too many reads are waiting for the bucket");
         }
-        value = CO_TRY(co_await Answer<Shared<void>>(
+        value = CO_TRY(co_await Future<Shared<void>>(
             [&](const auto& done) { loading->second.waiting.emplace_back(done); }));
     }
     co_return std::static_pointer_cast<const T>(value);

@@ -14,6 +14,11 @@
 
 namespace millrace::broker::tier {
 
+using bucket::off_the_loop;
+using bucket::StoreAccess;
+using jobs::Future;
+using jobs::Job;
+
 template <class T>
 using Shared = std::shared_ptr<const T>;
 
@@ -81,13 +86,13 @@ class ObjectCache {
 
     StoreAccess& x_store;
     const settings::TierSettings& x_settings;
-    Turns x_turns;
-    Pace x_pace;
+    jobs::Turns x_turns;
+    jobs::Pace x_pace;
     std::map<Key, Entry> x_entries;
     std::list<Key> x_by_age;  // of the loaded entries; the first one goes first
     std::uint64_t x_kept_bytes = 0;
     std::uint64_t x_loading_bytes = 0;
-    runtime::Jobs x_loads;
+    jobs::Jobs x_loads;
 };
 
 }  // namespace millrace::broker::tier

@@ -81,7 +81,7 @@ Job<> ReplicaDuties::apply_local_retention() {
     if (!x_catalog.context().may_tier() || log->config().is_retention_held) {
         co_return {};
     }
-    CO_TRY(co_await Answer<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
+    CO_TRY(co_await Future<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
     log = CO_TRY(x_catalog.log());
     if (const Instant now = x_catalog.context().now(); !log->config().is_copy_disabled &&
                                                        now >= x_next_roll &&
@@ -107,7 +107,7 @@ Job<> ReplicaDuties::apply_local_retention() {
         has_dropped =
             CO_TRY(log::drop_uploaded(*log, has_lost_records ? head.lost_start : head.figures.end));
         CO_TRY(
-            co_await Answer<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
+            co_await Future<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
     }
     co_return {};
 }
@@ -128,7 +128,7 @@ Job<> ReplicaDuties::leave_bucket() {
     if (log->has_remote_part()) {
         co_return fail(Errc::conflict, "the records in the bucket may not be deleted yet");
     }
-    CO_TRY(co_await Answer<>([&](const auto& done) { log::remove_tier_mark(*log, done); }));
+    CO_TRY(co_await Future<>([&](const auto& done) { log::remove_tier_mark(*log, done); }));
     CO_TRY(co_await x_catalog.read_head());
     const std::int32_t id = x_catalog.context().services.broker_id;
     if (x_catalog.has_znode() && !x_catalog.head()->returned.contains(id)) {
@@ -144,7 +144,7 @@ Job<> ReplicaDuties::leave_bucket() {
     co_return {};
 }
 
-Answer<> ReplicaDuties::on_lane(runtime::DiskLane lane, std::function<Status()> work) {
+Future<> ReplicaDuties::on_lane(runtime::DiskLane lane, std::function<Status()> work) {
     return off_the_loop<void>(
         [&](runtime::Task task, runtime::Task then) {
             x_catalog.context().runtime.disk.submit(lane, std::move(task), std::move(then));
@@ -174,7 +174,7 @@ Job<> ReplicaDuties::download(std::shared_ptr<log::ReturnedSegment> into,
 
 Job<> ReplicaDuties::bring_back_segment() {
     TierContext& context = x_catalog.context();
-    const Turns::Turn turn = CO_TRY(co_await context.copies.take());
+    const jobs::Turns::Turn turn = CO_TRY(co_await context.copies.take());
     CO_TRY(co_await x_catalog.rely_on_bucket());
     const std::int64_t end = CO_TRY(x_catalog.log())->local_start_offset();
     const auto remote = co_await x_catalog.find_log(end);

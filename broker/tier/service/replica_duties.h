@@ -36,7 +36,7 @@ class ReplicaDuties {
     Job<> bring_back_segment();
     Job<> download(std::shared_ptr<log::ReturnedSegment> into, bucket::RemoteSegment segment,
                    runtime::DiskLane lane);
-    Answer<> on_lane(runtime::DiskLane lane, std::function<Status()> work);
+    Future<> on_lane(runtime::DiskLane lane, std::function<Status()> work);
 
     Catalog& x_catalog;
     std::optional<WantedStart> x_wanted_start;

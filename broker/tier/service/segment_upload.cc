@@ -41,9 +41,9 @@ Job<SharedBytes> read_part(Catalog& catalog, Export source) {
 
 Job<> upload_in_parts(Catalog& catalog, Export source, std::string key, SharedBytes part) {
     object_store::Store& store = catalog.context().store.store();
-    const auto upload = CO_TRY(co_await Answer<object_store::Upload>(
+    const auto upload = CO_TRY(co_await Future<object_store::Upload>(
         [&](const auto& done) { store.begin_upload(key, done); }));
-    std::deque<Answer<object_store::Part>> in_flight;
+    std::deque<Future<object_store::Part>> in_flight;
     std::vector<object_store::Part> parts;
     for (std::uint32_t number = 1;; ++number) {
         in_flight.emplace_back([&](const auto& done) {
@@ -54,7 +54,7 @@ Job<> upload_in_parts(Catalog& catalog, Export source, std::string key, SharedBy
             part = CO_TRY(co_await read_part(catalog, source));
         }
         while (in_flight.size() > (is_last ? 0 : kPartsInFlight - 1)) {
-            Answer<object_store::Part> oldest = std::move(in_flight.front());
+            Future<object_store::Part> oldest = std::move(in_flight.front());
             in_flight.pop_front();
             parts.push_back(CO_TRY(co_await oldest));
         }
@@ -62,7 +62,7 @@ Job<> upload_in_parts(Catalog& catalog, Export source, std::string key, SharedBy
             break;
         }
     }
-    co_return co_await Answer<>(
+    co_return co_await Future<>(
         [&](const auto& done) { store.complete_upload(upload, std::move(parts), done); });
 }
 
@@ -84,7 +84,7 @@ Job<Uploaded> upload_segment(Catalog& catalog, SegmentExport::Source source, buc
     } else {
         CO_TRY(co_await store.put(key, std::move(part)));
     }
-    const std::uint64_t size = CO_TRY(co_await Answer<std::uint64_t>(
+    const std::uint64_t size = CO_TRY(co_await Future<std::uint64_t>(
         [&](const auto& done) { store.store().size_of(key, done); }));
     if (size != exported->segment().object_bytes()) {
         co_return fail(Errc::malformed,

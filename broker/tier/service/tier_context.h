@@ -21,11 +21,11 @@ struct TierContext {
     StoreAccess store;
     const settings::TierSettings& settings = services.config.values().tier;
     ObjectCache cache{runtime.loop, store, settings};
-    Turns errands{runtime.loop, kErrandsAtOnce};     // small requests of leaders
-    Turns sweeps{runtime.loop, kErrandsAtOnce / 2};  // these errands may take long
-    Turns copies{runtime.loop,
-                 static_cast<std::size_t>(settings.copiers > 0 ? settings.copiers : kCopiesUsual)};
-    Pace copy_pace{runtime.loop};
+    jobs::Turns errands{runtime.loop, kErrandsAtOnce};     // small requests of leaders
+    jobs::Turns sweeps{runtime.loop, kErrandsAtOnce / 2};  // these errands may take long
+    jobs::Turns copies{runtime.loop, static_cast<std::size_t>(
+                                         settings.copiers > 0 ? settings.copiers : kCopiesUsual)};
+    jobs::Pace copy_pace{runtime.loop};
     std::int64_t stamp_number = 0;  // the highest one that this broker has used or seen
     // When the read-ahead of each reader was last used, by a number of its own.
     std::map<std::uint64_t, Instant> readers = {};

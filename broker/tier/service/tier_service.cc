@@ -188,7 +188,7 @@ class BrokerTier final : public TierService {
     std::optional<ControllerDuties> x_controller;
     std::map<std::string, std::shared_ptr<Counters>> x_counters;
     std::map<kafka::TopicPartition, std::shared_ptr<TieredPartition>> x_partitions;
-    runtime::Jobs x_reads;
+    jobs::Jobs x_reads;
     bool x_is_started = false;
     bool x_is_hurried = false;
     runtime::TimerId x_timer = runtime::TimerId::none;

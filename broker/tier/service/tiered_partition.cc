@@ -18,7 +18,7 @@ constexpr Duration kProblemLoggedEvery = 300s;
 
 }  // namespace
 
-TieredPartition::TieredPartition(TierContext& context, runtime::Jobs& reads, PartitionKey key,
+TieredPartition::TieredPartition(TierContext& context, jobs::Jobs& reads, PartitionKey key,
                                  std::shared_ptr<Counters> counters)
     : x_catalog(context, std::move(key), std::move(counters)), x_reads(reads) {}
 

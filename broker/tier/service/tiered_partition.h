@@ -14,7 +14,7 @@ class TieredPartition final : public log::RemotePart,
                               public std::enable_shared_from_this<TieredPartition> {
  public:
     // A read runs in `reads`, and keeps the partition alive.
-    TieredPartition(TierContext& context, runtime::Jobs& reads, PartitionKey key,
+    TieredPartition(TierContext& context, jobs::Jobs& reads, PartitionKey key,
                     std::shared_ptr<Counters> counters);
 
     const PartitionKey& key() const { return x_catalog.key(); }
@@ -44,7 +44,7 @@ class TieredPartition final : public log::RemotePart,
     void tick_soon();
 
     Catalog x_catalog;
-    runtime::Jobs& x_reads;
+    jobs::Jobs& x_reads;
     RemoteReader x_reader{x_catalog};
     ReplicaDuties x_replica{x_catalog};
     std::optional<LeaderDuties> x_leader;
@@ -54,7 +54,7 @@ class TieredPartition final : public log::RemotePart,
     Duration x_pause{};    // after the last failure; 0 after a success
     std::string x_problem;
     Instant x_problem_logged_at{};
-    runtime::Jobs x_pass;
+    jobs::Jobs x_pass;
 };
 
 }  // namespace millrace::broker::tier

@@ -107,7 +107,7 @@ Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Config
         threads, TRY(open_bucket({runner.loop(), runner.network(), *files, threads}, bucket)));
     const auto figures = std::make_shared<broker::archive::Progress>();
     std::optional<Result<kafka::RunBackupCommandResponse>> answer;
-    runtime::Jobs jobs;
+    jobs::Jobs jobs;
     jobs.start(
         broker::archive::run_command(store, "", std::move(request), figures),
         [&answer](Result<kafka::RunBackupCommandResponse> result) { answer = std::move(result); });

@@ -32,14 +32,14 @@ class Caller final : public Program {
     }
 
     // Errors: not_found for the status 404, and others if the outcome is unknown.
-    runtime::Job<OrderedJson> call(std::string replica, std::string line, std::string body = {},
-                                   bool is_direct = false) {
+    jobs::Job<OrderedJson> call(std::string replica, std::string line, std::string body = {},
+                                bool is_direct = false) {
         object_store::ConnectionPool pool(x_runtime.loop, x_runtime.network,
                                           {replica, kRegistryPort}, 1);
         const std::string head = fmt::format(
             "{} HTTP/1.1\r\nhost: {}\r\ncontent-length: {}\r\n{}\r\n", line, replica, body.size(),
             is_direct ? fmt::format("{}: /\r\n", registry::kForwardedHeader) : "");
-        const auto answer = CO_TRY(co_await runtime::Answer<object_store::Answer>([&](auto then) {
+        const auto answer = CO_TRY(co_await jobs::Future<object_store::Answer>([&](auto then) {
             pool.send({.head = head + body,
                        .silence_max = random().chance(0.2) ? 20s : 2s,
                        .done = std::move(then)});
@@ -52,7 +52,7 @@ class Caller final : public Program {
         co_return registry::read_object(answer.text()).value_or(OrderedJson());
     }
 
-    runtime::Job<> work() {
+    jobs::Job<> work() {
         while (!x_workload.audited.contains(x_audited)) {
             (void)co_await x_pause.wait(std::chrono::milliseconds(random().between(0, 400)));
             (void)co_await (x_workload.is_auditing ? audit() : register_one());
@@ -60,7 +60,7 @@ class Caller final : public Program {
         co_return {};
     }
 
-    runtime::Job<> register_one() {
+    jobs::Job<> register_one() {
         const std::uint64_t number = ++x_ids.offered;
         const bool is_kept = random().chance(0.6);
         const bool is_direct = random().chance(0.3);
@@ -95,7 +95,7 @@ class Caller final : public Program {
         co_return co_await check_served(any_replica(), fmt::format("/schemas/ids/{}", id), id);
     }
 
-    runtime::Job<> check_served(std::string replica, std::string path, std::int32_t id) {
+    jobs::Job<> check_served(std::string replica, std::string path, std::int32_t id) {
         const auto answer = co_await call(replica, "GET " + path);
         if (!answer && answer.error().code != Errc::not_found) {
             co_return fail(answer.error());
@@ -110,7 +110,7 @@ class Caller final : public Program {
         co_return {};
     }
 
-    runtime::Job<> audit() {
+    jobs::Job<> audit() {
         for (const auto& [path, id] : x_workload.kept) {
             CO_TRY(co_await check_served(x_audited, path, id));
         }
@@ -128,8 +128,8 @@ class Caller final : public Program {
     IdHistory& x_ids;
     RegistryWorkload& x_workload;
     std::string x_audited;
-    registry::Signal x_pause;
-    runtime::Jobs x_jobs;
+    jobs::Signal x_pause;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace

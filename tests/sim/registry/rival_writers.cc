@@ -33,7 +33,7 @@ class RivalWriters final : public Program {
 
  private:
     // The cluster may still be recovering from its faults.
-    runtime::Job<> work() {
+    jobs::Job<> work() {
         while (!x_outcome) {
             x_outcome = co_await append_late();
             (void)co_await x_pause.wait(1s);
@@ -41,7 +41,7 @@ class RivalWriters final : public Program {
         co_return {};
     }
 
-    runtime::Job<> append_late() {
+    jobs::Job<> append_late() {
         const Instant deadline = x_loop.now() + 30s;
         const std::vector<registry::Record> records{
             {registry::Key{.type = registry::KeyType::noop}.to_string(), std::nullopt}};
@@ -67,8 +67,8 @@ class RivalWriters final : public Program {
     Status& x_outcome;
     Rival x_deposed;
     Rival x_successor;
-    registry::Signal x_pause;
-    runtime::Jobs x_jobs;
+    jobs::Signal x_pause;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace

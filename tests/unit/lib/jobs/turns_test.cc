@@ -7,7 +7,7 @@
 namespace turns_test {
 
 using namespace millrace;
-using namespace millrace::broker::tier;
+using namespace millrace::jobs;
 
 namespace {
 
@@ -15,7 +15,7 @@ using Callback = std::function<void(Status)>;
 
 Job<int> work(Turns& turns, std::vector<Callback>& started, int number) {
     const Turns::Turn turn = CO_TRY(co_await turns.take());
-    CO_TRY(co_await Answer<>([&](const auto& done) { started.emplace_back(done); }));
+    CO_TRY(co_await Future<>([&](const auto& done) { started.emplace_back(done); }));
     co_return number;
 }
 
@@ -34,8 +34,8 @@ TEST_CASE("Jobs take turns in order, and one that fails or is destroyed gives it
     std::vector<Callback> started;
     std::vector<int> results;
     const auto note = [&](const Result<int>& result) { results.push_back(result.value_or(-1)); };
-    runtime::Jobs jobs;
-    runtime::Jobs doomed;
+    jobs::Jobs jobs;
+    jobs::Jobs doomed;
     jobs.start(work(turns, started, 1), note);
     doomed.start(work(turns, started, 2), note);
     doomed.start(work(turns, started, 3), note);
@@ -56,7 +56,7 @@ TEST_CASE("Jobs take turns in order, and one that fails or is destroyed gives it
 TEST_CASE("Transfers keep to a rate, and never wait without one") {
     millrace::testing::ManualLoop loop;
     Pace pace(loop);
-    runtime::Jobs jobs;
+    jobs::Jobs jobs;
     int count = 0;
     jobs.start(send(pace, 1000, count), [](const Status&) {});
     REQUIRE(count == 1);

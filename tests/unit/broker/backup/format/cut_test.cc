@@ -164,15 +164,15 @@ TEST_CASE("Sealed bytes hide their text, and open only unchanged and with their 
 }
 
 Job<> wait_for(std::vector<std::function<void(Status)>>& waiting) {
-    co_return co_await Answer<>([&](const auto& done) { waiting.emplace_back(done); });
+    co_return co_await Future<>([&](const auto& done) { waiting.emplace_back(done); });
 }
 
 TEST_CASE("Parallel steps keep to their width, and an error waits for those that have begun") {
     std::vector<std::function<void(Status)>> waiting;
     waiting.reserve(10);
     std::optional<Status> result;
-    runtime::Jobs jobs;
-    jobs.start(in_parallel(10, 2, [&](std::size_t /*number*/) { return wait_for(waiting); }),
+    jobs::Jobs jobs;
+    jobs.start(jobs::in_parallel(10, 2, [&](std::size_t /*number*/) { return wait_for(waiting); }),
                [&](const Status& status) { result = status; });
     REQUIRE(waiting.size() == 2);
     waiting[0]({});
