@@ -10,8 +10,8 @@ import sys
 import tempfile
 import time
 
-from harness.console_browser import Browser
-from harness.console_process import Console
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
 from harness.ensemble import Ensemble
 from harness.kafka_cluster import Cluster
 from harness.paths import ROOT

@@ -7,10 +7,10 @@ import statistics
 import time
 
 from broker_cluster import SPREAD, WIDTH, temporary_folder
-from harness.aged_router import Router
-from harness.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
-from harness.delaying_proxy import HttpDelayingProxy
-from harness.object_stores import Minio
+from harness.clients.aged_router import Router
+from harness.servers.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
+from harness.faults.delaying_proxy import HttpDelayingProxy
+from harness.servers.object_stores import Minio
 from kafka_load import SECONDS, metadata, produce, record_batch
 from link_loads import high_watermarks
 from processes import STOLEN

@@ -13,7 +13,7 @@ import goals
 import group_loads
 import loads
 from floor import FloorBed
-from harness.slow_disk import NoSlowDisk, slow_disk
+from harness.faults.slow_disk import NoSlowDisk, slow_disk
 from machine import disk_bound, file_system_of
 from processes import warm_up
 from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS, UNSYNCED, Layout, Testbed

@@ -15,7 +15,7 @@ from kafka.protocol.commit import GroupCoordinatorRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from broker_cluster import SPREAD, TIED, WIDTH
-from harness.kraft import KAFKA_4_VERSION
+from harness.servers.kraft import KAFKA_4_VERSION
 from harness.waiting import eventually
 from kafka_load import (FETCH, MESSAGE_BYTES, SECONDS, Connection, array, ask, delete_topics, expect, frame, metadata, produce,
                         produce_frame, read_to_end, record_batch, string)

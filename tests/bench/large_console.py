@@ -17,8 +17,8 @@ import time
 
 from kazoo.client import KazooClient
 
-from harness.console_browser import Browser
-from harness.console_process import Console
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.paths import ROOT

@@ -8,7 +8,7 @@ import statistics
 import time
 
 from broker_cluster import WIDTH
-from harness.delaying_proxy import DelayingProxy
+from harness.faults.delaying_proxy import DelayingProxy
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_tls import add_listeners
 from kafka_load import expect, list_offsets, metadata, produce, record_batch

@@ -29,9 +29,9 @@ from brokers import Brokers
 from comparison import Comparison
 from coordinators import Coordinators
 from harness.free_port import free_port
-from harness.old_releases import PREVIOUS_RELEASE, build_release
+from harness.servers.old_releases import PREVIOUS_RELEASE, build_release
 from harness.paths import ROOT
-from harness.slow_disk import MAKE_FILE_SYSTEM
+from harness.faults.slow_disk import MAKE_FILE_SYSTEM
 from harness.waiting import eventually
 from kafka_load import Connection, delete_topics
 from large_console import report_console

@@ -1,7 +1,7 @@
 // Covers a file with a disk image in memory that behaves like a cloud volume: every read and write
 // takes a fixed time, and only so many begin each second. Requests overlap, a request has at most
 // 1 MiB, and a flush is free, because such a volume has no volatile cache. The program exits when
-// the image is unmounted and no longer in use. tests/harness/slow_disk.py puts a file system on it.
+// the image is unmounted and no longer in use. tests/harness/faults/slow_disk.py puts a file system on it.
 #define FUSE_USE_VERSION 35
 #include <fuse_lowlevel.h>
 

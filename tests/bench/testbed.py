@@ -11,8 +11,8 @@ from broker_cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_co
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.kafka_tls import Authority, add_listeners
-from harness.kraft import KAFKA_4_VERSION, KraftBroker
-from harness.old_releases import PREVIOUS_RELEASE
+from harness.servers.kraft import KAFKA_4_VERSION, KraftBroker
+from harness.servers.old_releases import PREVIOUS_RELEASE
 from harness.zk_servers import java_jars
 from processes import PROGRAM_SECONDS, Meter, take_peak_rss_mib
 

@@ -10,9 +10,9 @@ import types
 import urllib.parse
 
 from broker_cluster import temporary_folder
-from harness.delaying_proxy import HttpDelayingProxy
+from harness.faults.delaying_proxy import HttpDelayingProxy
 from harness.kafka_messages import Caller, errors_of
-from harness.object_stores import Minio
+from harness.servers.object_stores import Minio
 from kafka_load import FETCH, SECONDS, Connection, array, ask, expect, frame, list_offsets, metadata, read_to_end, record_batch, string
 from processes import STOLEN, Meter, take_peak_rss_mib
 from testbed import OURS, Layout, Testbed

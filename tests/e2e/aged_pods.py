@@ -1,5 +1,5 @@
 """Lets the aged cluster of the harness reach, stop and start the brokers in a namespace."""
-from harness.aged_router import connect
+from harness.clients.aged_router import connect
 
 
 class BrokerPods:

@@ -1,7 +1,7 @@
 """What deployment tools see of our resources. Helm 4 waits with kstatus, as Flux does, so it is the judge here."""
 import json
 
-from harness.argocd import PATCH, health_of
+from harness.manifests.argocd import PATCH, health_of
 from harness.waiting import eventually
 from namespace import Namespace, name_of, resource
 from release import CHART

@@ -1,5 +1,5 @@
 """Two clusters in two namespaces: a ClusterLink, a failover and the way back, with the clients in pods."""
-from harness.link_scenario import MECHANISMS, LinkScenario
+from harness.scenarios.link_scenario import MECHANISMS, LinkScenario
 from namespace import Namespace
 from testbed import PATIENCE
 

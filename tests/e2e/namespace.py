@@ -5,7 +5,7 @@ import shlex
 from cluster.admin_api import NotFound
 
 from harness.cluster_life import is_ready
-from harness.hand_back import block_with
+from harness.scenarios.hand_back import block_with
 from harness.waiting import eventually
 from testbed import IMAGE, PATIENCE, run
 

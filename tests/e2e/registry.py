@@ -1,6 +1,6 @@
 """The registry and the console with TLS and logins, a stop and a start of their cluster, and containers beside its broker."""
 from harness.cluster_life import is_ready
-from harness.registry_scenario import RegistryScenario
+from harness.scenarios.registry_scenario import RegistryScenario
 from namespace import Namespace
 from testbed import IMAGE, PATIENCE
 

@@ -11,7 +11,7 @@ import signal
 import sys
 
 from gitops import GitOps
-from harness.strimzi_files import import_files
+from harness.manifests.strimzi_files import import_files
 from links import Links
 from logins import Logins
 from machines import Machines

@@ -9,7 +9,7 @@ import tempfile
 import urllib.parse
 
 from clients import ARCHIVE, ARCHIVE_RECORD_BYTES, ARCHIVE_RECORDS, Clients
-from harness.object_stores import Minio, MockSts
+from harness.servers.object_stores import Minio, MockSts
 from harness.waiting import eventually
 from namespace import Namespace, resource
 from testbed import PATIENCE, host_and_port

@@ -9,7 +9,7 @@ import dataclasses
 import re
 import struct
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_messages import APIS, Caller, default_version, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES
 from harness.paths import ROOT

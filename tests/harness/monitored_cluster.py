@@ -3,10 +3,10 @@ import itertools
 import math
 import re
 
-from harness.dashboard_panels import BOARDS, filled
-from harness.helm_chart import MONITORING, by_kind, find_helm
+from harness.manifests.dashboard_panels import BOARDS, filled
+from harness.manifests.helm_chart import MONITORING, by_kind, find_helm
 from harness.paths import ROOT
-from harness.prometheus import Prometheus
+from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually, holds_within
 
 SECONDS = 120

@@ -16,7 +16,7 @@ import threading
 import time
 import urllib.request
 
-from harness.api_server import Server
+from harness.servers.api_server import Server
 from harness.free_port import free_port
 from harness.operator_cluster import Operator
 from harness.waiting import eventually

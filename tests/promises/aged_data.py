@@ -12,10 +12,10 @@ import sys
 import tarfile
 import tempfile
 
-from harness.aged_checker import check, faults_of
-from harness.aged_cluster import AgedCluster
-from harness.aged_ledger import Ledger
-from harness.aged_processes import Processes, aged_processes
+from harness.scenarios.aged_checker import check, faults_of
+from harness.scenarios.aged_cluster import AgedCluster
+from harness.scenarios.aged_ledger import Ledger
+from harness.servers.aged_processes import Processes, aged_processes
 from harness.kafka_servers import Checks
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "aged"

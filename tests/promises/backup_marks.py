@@ -7,9 +7,9 @@ directory. Exits with status 77 (skipped) without that history.
 """
 import sys
 
-from harness.backup_site import backed_up
-from harness.old_releases import check_refuses, with_previous_broker
-from harness.tiered_site import Directory, run_parts, wait
+from harness.servers.backup_site import backed_up
+from harness.servers.old_releases import check_refuses, with_previous_broker
+from harness.servers.tiered_site import Directory, run_parts, wait
 
 FEATURE = "millrace.backup.version"
 

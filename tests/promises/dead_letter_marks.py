@@ -10,7 +10,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import WITH_FEATURES, Checks
-from harness.old_releases import check_refuses, with_previous_broker
+from harness.servers.old_releases import check_refuses, with_previous_broker
 
 SETTINGS = [*WITH_FEATURES, "min.insync.replicas=1", "default.replication.factor=1", "offsets.topic.replication.factor=1",
             "zookeeper.session.timeout.ms=4000", "errors.deadletterqueue.auto.create.topics.enable=true"]

@@ -11,7 +11,7 @@ import tempfile
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging
-from harness.old_releases import RELEASES, build_release
+from harness.servers.old_releases import RELEASES, build_release
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 

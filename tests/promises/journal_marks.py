@@ -11,9 +11,9 @@ import shutil
 import subprocess
 import sys
 
-from harness.journals import USE_JOURNAL, has_journal, journal_figure
+from harness.faults.journals import USE_JOURNAL, has_journal, journal_figure
 from harness.kafka_servers import START_SECONDS, Broker, Checks, JavaBroker, kafka_jars, kafka_logging, pair
-from harness.old_releases import RELEASES, build_release
+from harness.servers.old_releases import RELEASES, build_release
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 

@@ -11,8 +11,8 @@ import sys
 import tempfile
 
 from harness.kafka_servers import START_SECONDS, Checks
-from harness.link_sites import COMPACTED, LINK_FEATURE, Link, millrace_site
-from harness.old_releases import check_refuses, with_previous_broker
+from harness.servers.link_sites import COMPACTED, LINK_FEATURE, Link, millrace_site
+from harness.servers.old_releases import check_refuses, with_previous_broker
 from harness.sasl_cluster import run
 from harness.waiting import holds_within
 

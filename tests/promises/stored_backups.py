@@ -10,10 +10,10 @@ import shutil
 import sys
 import tarfile
 
-from harness.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
-from harness.aged_router import CONTROLLER
-from harness.backup_site import BACKUP, Backups, backed_up, restore_target
-from harness.tiered_site import TIERED, Directory, run_parts
+from harness.clients.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
+from harness.clients.aged_router import CONTROLLER
+from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.servers.tiered_site import TIERED, Directory, run_parts
 
 HERE = pathlib.Path(__file__).parent
 FOR_A_CENTURY = f"millrace.backup.retention.ms={100 * 365 * 86_400_000}"

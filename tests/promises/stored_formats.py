@@ -22,11 +22,11 @@ import tempfile
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
-from harness.journals import USE_JOURNAL, has_journal
+from harness.faults.journals import USE_JOURNAL, has_journal
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks
-from harness.registry_process import Registry, avro_record
-from harness.tiered_site import EARLIEST_LOCAL, TIERING, Directory
+from harness.servers.registry_process import Registry, avro_record
+from harness.servers.tiered_site import EARLIEST_LOCAL, TIERING, Directory
 from harness.waiting import holds_within
 from harness.zk_servers import Server
 

@@ -9,12 +9,12 @@ import copy
 import subprocess
 import sys
 
-from harness.aged_checker import TOPIC_SOURCE, check, same
-from harness.aged_cluster import AgedCluster
-from harness.aged_ledger import OPEN, place_of
-from harness.aged_processes import Processes, aged_processes, run_procedures
-from harness.aged_router import PATIENCE_SECONDS
-from harness.link_sites import Link, Site
+from harness.scenarios.aged_checker import TOPIC_SOURCE, check, same
+from harness.scenarios.aged_cluster import AgedCluster
+from harness.scenarios.aged_ledger import OPEN, place_of
+from harness.servers.aged_processes import Processes, aged_processes, run_procedures
+from harness.clients.aged_router import PATIENCE_SECONDS
+from harness.servers.link_sites import Link, Site
 
 FEATURES = ["millrace.new.cluster.features=true"]
 

@@ -7,9 +7,9 @@ Usage: aged_take_over.py BIN [PROCEDURE…]. Exits with status 77 (skipped) with
 import shutil
 import sys
 
-from harness.aged_checker import check
-from harness.aged_processes import aged_processes, run_procedures
-from harness.aged_router import PATIENCE_SECONDS
+from harness.scenarios.aged_checker import check
+from harness.servers.aged_processes import aged_processes, run_procedures
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.kafka_servers import require
 from harness.operator_cluster import Cluster, Operator
 from harness.waiting import eventually

@@ -10,9 +10,9 @@ import sys
 
 from kazoo.client import KazooClient
 
-from harness.aged_checker import check
-from harness.aged_processes import aged_processes, run_procedures
-from harness.aged_router import PATIENCE_SECONDS
+from harness.scenarios.aged_checker import check
+from harness.servers.aged_processes import aged_processes, run_procedures
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.ensemble import Ensemble
 from harness.waiting import eventually
 

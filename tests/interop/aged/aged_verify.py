@@ -6,9 +6,9 @@ Usage: aged_verify.py BIN [PROCEDURE…].
 import shutil
 import sys
 
-from harness.aged_checker import check
-from harness.aged_cluster import BALANCES
-from harness.aged_processes import aged_processes, flip, run_procedures
+from harness.scenarios.aged_checker import check
+from harness.scenarios.aged_cluster import BALANCES
+from harness.servers.aged_processes import aged_processes, flip, run_procedures
 
 
 def intact(binaries):

@@ -12,9 +12,9 @@ import botocore.auth
 import botocore.awsrequest
 import botocore.credentials
 import botocore.utils
-from harness.bucket_runs import check_bucket
+from harness.clients.bucket_runs import check_bucket
 from harness.kafka_servers import Checks
-from harness.object_stores import LocalServer
+from harness.servers.object_stores import LocalServer
 
 SECRET = "s3cr+t/key="
 # The server uses this as an upload id and as a continuation token, so that it gets into queries.

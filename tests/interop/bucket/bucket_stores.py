@@ -14,10 +14,10 @@ import time
 import botocore.auth
 import botocore.awsrequest
 import botocore.credentials
-from harness.bucket_runs import check_bucket
+from harness.clients.bucket_runs import check_bucket
 from harness.kafka_servers import Checks
 from harness.kafka_tls import Authority
-from harness.object_stores import Garage, LocalServer, Minio, MockSts
+from harness.servers.object_stores import Garage, LocalServer, Minio, MockSts
 
 NO_KEYS = {"access.key.id": None, "secret.access.key": None}
 

@@ -16,7 +16,7 @@ import tempfile
 from harness import java_tools
 from harness.cli_runs import BIN
 from harness.kafka_servers import Checks
-from harness.tool_comparison import LOGBACK, Comparison
+from harness.clients.tool_comparison import LOGBACK, Comparison
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, Server, java_jars
 

@@ -18,7 +18,7 @@ import unittest
 
 from harness.cli_runs import BIN, PATIENCE, Terminal, run
 from harness.free_port import free_port
-from harness.tool_names import NAMES
+from harness.clients.tool_names import NAMES
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 

@@ -8,7 +8,7 @@ import sys
 import tempfile
 
 from harness.kafka_servers import Checks
-from harness.tiered_cluster import SECONDS, TieredCluster
+from harness.servers.tiered_cluster import SECONDS, TieredCluster
 from harness.waiting import eventually
 
 RECORDS = 270  # more than a page has segments

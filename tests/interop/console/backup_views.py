@@ -12,15 +12,15 @@ import tempfile
 
 import yaml
 
-from harness.aged_router import CONTROLLER, Router
-from harness.console_browser import Browser
-from harness.console_process import Console
-from harness.dashboard_panels import BOARDS
-from harness.helm_chart import CHART
+from harness.clients.aged_router import CONTROLLER, Router
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
+from harness.manifests.dashboard_panels import BOARDS
+from harness.manifests.helm_chart import CHART
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, require
 from harness.monitored_cluster import OF_BACKUP, queries_of, series_of
-from harness.prometheus import Prometheus
+from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually
 
 SECONDS = 60

@@ -14,9 +14,9 @@ import tempfile
 import time
 import urllib.parse
 
-from harness.console_browser import Browser
-from harness.console_process import Console
-from harness.kafka_asker import batch
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Checks, kafka_jars

@@ -12,8 +12,8 @@ import subprocess
 import sys
 import time
 
-from harness.console_browser import Browser
-from harness.console_process import Console
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
 from harness.kafka_servers import Checks, pair
 
 MEGABYTE = 1_000_000

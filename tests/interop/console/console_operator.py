@@ -8,8 +8,8 @@ import pathlib
 import sys
 
 from harness.cluster_life import READY_SECONDS
-from harness.console_browser import Browser
-from harness.console_process import Console
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
 from harness.kafka_servers import Checks
 from harness.operator_cluster import run_steps
 from harness.paths import ROOT

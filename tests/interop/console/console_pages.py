@@ -16,8 +16,8 @@ import urllib.parse
 from kazoo.client import KazooClient
 from selenium.webdriver.common.keys import Keys
 
-from harness.console_browser import Browser
-from harness.console_process import Console
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
 from harness.ensemble import Ensemble
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, kafka_jars

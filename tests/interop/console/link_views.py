@@ -11,14 +11,14 @@ import tempfile
 
 import yaml
 
-from harness.console_browser import Browser
-from harness.console_process import Console
-from harness.dashboard_panels import BOARDS
-from harness.helm_chart import CHART
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
+from harness.manifests.dashboard_panels import BOARDS
+from harness.manifests.helm_chart import CHART
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, require
 from harness.monitored_cluster import OF_LINKS, queries_of, series_of
-from harness.prometheus import Prometheus
+from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually
 
 SECONDS = 60

@@ -11,14 +11,14 @@ import tempfile
 
 import yaml
 
-from harness.console_browser import Browser
-from harness.console_process import Console
-from harness.dashboard_panels import BOARDS
-from harness.helm_chart import CHART
+from harness.clients.console_browser import Browser
+from harness.servers.console_process import Console
+from harness.manifests.dashboard_panels import BOARDS
+from harness.manifests.helm_chart import CHART
 from harness.kafka_servers import Checks, require
 from harness.monitored_cluster import OF_TIER, queries_of, series_of
-from harness.prometheus import Prometheus
-from harness.tiered_cluster import SECONDS, TieredCluster
+from harness.servers.prometheus import Prometheus
+from harness.servers.tiered_cluster import SECONDS, TieredCluster
 from harness.waiting import eventually
 
 TOPICS = "kafka_server_brokertopicmetrics_"

@@ -12,7 +12,7 @@ import tempfile
 
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks, require
-from harness.kdc import REALM, key_distribution_center
+from harness.servers.kdc import REALM, key_distribution_center
 from harness.waiting import holds_within
 from harness.zk_security import SASL_PROVIDER
 from harness.zk_servers import java_command, java_jars, java_logging

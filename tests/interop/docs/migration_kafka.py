@@ -12,11 +12,11 @@ import signal
 import subprocess
 import sys
 
-from harness.aged_checker import faults_of
-from harness.aged_cluster import AgedCluster
-from harness.java_scripts import apache_kafka
+from harness.scenarios.aged_checker import faults_of
+from harness.scenarios.aged_cluster import AgedCluster
+from harness.clients.java_scripts import apache_kafka
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars
-from harness.kraft import kafka_4_jars
+from harness.servers.kraft import kafka_4_jars
 from harness.page_shell import type_page
 from harness.paths import SUPPORT
 from harness.waiting import eventually, holds_within

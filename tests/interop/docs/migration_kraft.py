@@ -7,9 +7,9 @@ import os
 import pathlib
 import sys
 
-from harness.java_scripts import apache_kafka
+from harness.clients.java_scripts import apache_kafka
 from harness.kafka_servers import Checks
-from harness.kraft import kafka_4_jars
+from harness.servers.kraft import kafka_4_jars
 from harness.page_shell import type_page
 from harness.zk_servers import SKIPPED
 

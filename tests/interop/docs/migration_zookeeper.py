@@ -9,8 +9,8 @@ import sys
 import time
 import types
 
-from harness.aged_checker import faults_of
-from harness.aged_processes import aged_processes
+from harness.scenarios.aged_checker import faults_of
+from harness.servers.aged_processes import aged_processes
 from harness.kafka_servers import Checks
 from harness.kazoo_witness import Witness
 from harness.page_shell import type_page

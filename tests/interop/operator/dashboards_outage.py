@@ -10,12 +10,12 @@ import signal
 import sys
 import time
 
-from harness.dashboard_panels import BOARDS, colour_of, filled, find_panel
+from harness.manifests.dashboard_panels import BOARDS, colour_of, filled, find_panel
 from harness.free_port import free_port
 from harness.kafka_servers import require
 from harness.monitored_cluster import SECONDS, Monitored
 from harness.operator_cluster import run_steps
-from harness.prometheus import Prometheus
+from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually, holds_within
 
 PARTITIONS = 56  # of the topics demo and __consumer_offsets

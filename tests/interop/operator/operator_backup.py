@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 
 from harness.cluster_life import READY_SECONDS
 from harness.kafka_tls import Authority
-from harness.object_stores import Minio
+from harness.servers.object_stores import Minio
 from harness.operator_cluster import run_steps
 from harness.page_shell import PageShell
 from harness.waiting import eventually

@@ -14,7 +14,7 @@ import tempfile
 
 from harness.cluster_life import READY_SECONDS
 from harness.kafka_tls import Authority
-from harness.object_stores import Minio, MockSts
+from harness.servers.object_stores import Minio, MockSts
 from harness.operator_cluster import run_steps
 from harness.waiting import eventually
 

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.api_server import DEFINITION, Server
+from harness.servers.api_server import DEFINITION, Server
 from harness.paths import ROOT, SUPPORT
 from harness.unchecked import report_unchecked
 

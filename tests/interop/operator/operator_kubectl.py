@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.api_server import DEFINITION, Server
+from harness.servers.api_server import DEFINITION, Server
 from harness.waiting import eventually
 
 WIDGET = """

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 from harness.cluster_life import READY_SECONDS
-from harness.link_scenario import LinkScenario
+from harness.scenarios.link_scenario import LinkScenario
 from harness.operator_cluster import run_steps
 
 BIN = pathlib.Path(sys.argv[1]).resolve()

@@ -10,7 +10,7 @@ import time
 
 import yaml
 
-from harness.helm_chart import CHART
+from harness.manifests.helm_chart import CHART
 from harness.operator_apart import Installation, in_parallel
 from harness.waiting import eventually
 

@@ -10,7 +10,7 @@ import sys
 import yaml
 
 from harness.cluster_life import READY_SECONDS
-from harness.helm_chart import find_helm, template
+from harness.manifests.helm_chart import find_helm, template
 from harness.operator_apart import Installation
 from harness.waiting import eventually
 

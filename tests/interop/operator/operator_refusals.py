@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.api_server import Server
+from harness.servers.api_server import Server
 from harness.cluster_life import READY_SECONDS
 from harness.operator_cluster import SKIPPED, Cluster
 from harness.waiting import eventually

@@ -9,12 +9,12 @@ import sys
 import urllib.error
 import urllib.request
 
-from harness.argocd import health_of
+from harness.manifests.argocd import health_of
 from harness.cluster_life import READY_SECONDS
 from harness.operator_apart import Installation, output_of
 from harness.operator_cluster import run_steps
-from harness.registry_scenario import RegistryScenario
-from harness.team_scenario import DEMO, remove, wait, wait_reason
+from harness.scenarios.registry_scenario import RegistryScenario
+from harness.scenarios.team_scenario import DEMO, remove, wait, wait_reason
 
 SCHEMAS = "kafkaschemas"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"

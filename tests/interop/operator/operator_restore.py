@@ -11,7 +11,7 @@ import sys
 
 import yaml
 
-from harness import velero
+from harness.manifests import velero
 from harness.cluster_life import EXAMPLES, READY_SECONDS
 from harness.operator_cluster import run_steps
 from harness.waiting import eventually

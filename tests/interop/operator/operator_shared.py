@@ -11,7 +11,7 @@ import urllib.request
 
 from harness.operator_apart import Api
 from harness.operator_cluster import run_steps
-from harness.team_scenario import DEMO, PASSWORD, remove, wait, wait_reason
+from harness.scenarios.team_scenario import DEMO, PASSWORD, remove, wait, wait_reason
 
 MERGE = "application/merge-patch+json"
 OWN = {"name": "demo"}

@@ -21,7 +21,7 @@ from harness.cluster_life import EXAMPLES
 from harness.free_port import free_port
 from harness.kafka_servers import require
 from harness.operator_cluster import run_steps
-from harness.prometheus import get
+from harness.servers.prometheus import get
 from harness.waiting import eventually, holds_within
 
 SECONDS = 120

@@ -9,7 +9,7 @@ import tempfile
 
 import yaml
 
-from harness.helm_chart import CHART, run
+from harness.manifests.helm_chart import CHART, run
 from harness.kafka_servers import require
 from harness.paths import ROOT
 

@@ -4,8 +4,8 @@ statuses that the operator writes during a rollout.
 """
 import yaml
 
-from harness.argocd import SCRIPTS, health_of
-from harness.helm_chart import CHART
+from harness.manifests.argocd import SCRIPTS, health_of
+from harness.manifests.helm_chart import CHART
 from harness.kafka_servers import require
 
 READY = "Ready True Serving"

@@ -13,7 +13,7 @@ import shlex
 import sys
 import tempfile
 
-from harness.helm_chart import CHART, DASHBOARDS, MONITORING, by_kind, find_helm, run, template
+from harness.manifests.helm_chart import CHART, DASHBOARDS, MONITORING, by_kind, find_helm, run, template
 from harness.paths import ROOT
 
 WRITTEN = ("charts/millrace/Chart.yaml", "charts/millrace/files/crds.yaml", "manifests/millrace.yaml",

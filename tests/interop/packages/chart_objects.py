@@ -12,7 +12,7 @@ import sys
 import jsonschema
 import yaml
 
-from harness.helm_chart import CHART, find_helm
+from harness.manifests.helm_chart import CHART, find_helm
 from harness.paths import ROOT, SUPPORT
 
 DIGEST = "sha256:" + "ab" * 32

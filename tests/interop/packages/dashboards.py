@@ -6,8 +6,8 @@ import json
 import pathlib
 import tempfile
 
-from harness.dashboard_panels import BOARDS, colour_of, filled, find_panel
-from harness.helm_chart import run
+from harness.manifests.dashboard_panels import BOARDS, colour_of, filled, find_panel
+from harness.manifests.helm_chart import run
 from harness.kafka_servers import require
 
 CONTROLLER, REPLICAS = "kafka_controller_kafkacontroller_", "kafka_server_replicamanager_"

@@ -8,7 +8,7 @@ import sys
 
 import jsonschema
 
-from harness.dashboard_panels import BOARDS
+from harness.manifests.dashboard_panels import BOARDS
 from harness.paths import SUPPORT
 
 

@@ -9,8 +9,8 @@ import tempfile
 
 from harness import bare_machine
 from harness.kafka_servers import Checks, require
-from harness.kdc import REALM, key_distribution_center
-from harness.kerberos_image import unpack_with_kerberos
+from harness.servers.kdc import REALM, key_distribution_center
+from harness.servers.kerberos_image import unpack_with_kerberos
 
 LOGIN = f'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="/tmp/keytab" principal="{{}}@{REALM}";'
 # The KDC knows this service on localhost.

@@ -14,7 +14,7 @@ import tempfile
 
 import yaml
 
-from harness.helm_chart import find_helm, run
+from harness.manifests.helm_chart import find_helm, run
 from harness.kafka_servers import Checks
 from harness.paths import ROOT
 

@@ -10,9 +10,9 @@ import subprocess
 import sys
 
 from harness.paths import CLIENT_SOURCES
-from harness.registry_process import avro_record
-from harness.schema_tools import SchemaTools, framed, use_serializers
-from harness.tiered_site import run_parts
+from harness.servers.registry_process import avro_record
+from harness.servers.schema_tools import SchemaTools, framed, use_serializers
+from harness.servers.tiered_site import run_parts
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
 COUNT = 500

@@ -13,11 +13,11 @@ import subprocess
 import sys
 import time
 
-from harness.backup_site import backed_up, restore_target
-from harness.kraft import kafka_4_jars
-from harness.link_sites import COMPACTED, Link, kraft_site
-from harness.registry_process import Registry, avro_record, writer_among
-from harness.tiered_site import Directory, run_parts
+from harness.servers.backup_site import backed_up, restore_target
+from harness.servers.kraft import kafka_4_jars
+from harness.servers.link_sites import COMPACTED, Link, kraft_site
+from harness.servers.registry_process import Registry, avro_record, writer_among
+from harness.servers.tiered_site import Directory, run_parts
 from harness.waiting import eventually
 
 PLACE = "_schemas-0"

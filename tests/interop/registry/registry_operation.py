@@ -9,8 +9,8 @@ import time
 import urllib.request
 
 from harness.kafka_tls import Authority
-from harness.registry_process import PLAIN, SECONDS, Registry
-from harness.tiered_site import run_parts, wait
+from harness.servers.registry_process import PLAIN, SECONDS, Registry
+from harness.servers.tiered_site import run_parts, wait
 
 NEW_SCHEMA = "POST /subjects/a/versions", {"schema": '"int"'}
 

@@ -14,9 +14,9 @@ import sys
 import threading
 
 from harness.kafka_tls import Authority
-from harness.registry_process import avro_record
-from harness.schema_tools import SchemaTools, framed
-from harness.tiered_site import run_parts
+from harness.servers.registry_process import avro_record
+from harness.servers.schema_tools import SchemaTools, framed
+from harness.servers.tiered_site import run_parts
 
 KAFKA, CONFLUENT = "org.apache.kafka.common.serialization.", "io.confluent.kafka."
 ORDER = avro_record("shop.Order", {"name": "n", "type": "int"})

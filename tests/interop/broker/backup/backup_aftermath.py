@@ -6,10 +6,10 @@ Usage: backup_aftermath.py BIN [PART...]
 import concurrent.futures
 import sys
 
-from harness.aged_processes import flip
-from harness.aged_router import Router
-from harness.backup_site import BACKUP, Backups, backed_up, restore_target
-from harness.tiered_site import KEYS, TIERED, Directory, remote_segments, run_parts, wait
+from harness.servers.aged_processes import flip
+from harness.clients.aged_router import Router
+from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.servers.tiered_site import KEYS, TIERED, Directory, remote_segments, run_parts, wait
 
 
 def with_tiered_topic(rig):

@@ -16,22 +16,22 @@ import tempfile
 import time
 import traceback
 
-from harness.aged_checker import check
-from harness.aged_clients import Producer
-from harness.aged_cluster import AgedCluster
-from harness.aged_ledger import place_of
-from harness.aged_processes import Processes
-from harness.aged_router import ANY, Fault
-from harness.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, SERVING, Backups
+from harness.scenarios.aged_checker import check
+from harness.clients.aged_clients import Producer
+from harness.scenarios.aged_cluster import AgedCluster
+from harness.scenarios.aged_ledger import place_of
+from harness.servers.aged_processes import Processes
+from harness.clients.aged_router import ANY, Fault
+from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, SERVING, Backups
 from harness.free_port import free_port
 from harness.kafka_servers import Checks, kafka_logging
-from harness.kraft import KAFKA_4_VERSION
-from harness.link_readers import Program, compiled, java_readers
-from harness.link_sites import SMALL_JVM, Site
-from harness.object_stores import Minio
+from harness.servers.kraft import KAFKA_4_VERSION
+from harness.clients.link_readers import Program, compiled, java_readers
+from harness.servers.link_sites import SMALL_JVM, Site
+from harness.servers.object_stores import Minio
 from harness.paths import SUPPORT
-from harness.surviving_clients import ACCOUNTS, PARTITIONS, SECONDS, JavaProducer, RdkafkaProducer, SteadyTeller, Teller, librdkafka
-from harness.tiered_site import TIERING, local_segments, wait
+from harness.clients.surviving_clients import ACCOUNTS, PARTITIONS, SECONDS, JavaProducer, RdkafkaProducer, SteadyTeller, Teller, librdkafka
+from harness.servers.tiered_site import TIERING, local_segments, wait
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
@@ -56,7 +56,7 @@ class Readers:
         self.programs = dict.fromkeys(["java-alone", "java-classic", "java-modern"], java)
         for name, protocol in ("librdkafka-alone", "none"), ("librdkafka-classic", "classic"):
             self.programs[name] = Program(stack, folder, name, lambda at, reader=f"{name}={protocol}": [
-                sys.executable, "-m", "harness.surviving_clients", package, at, "news", reader])
+                sys.executable, "-m", "harness.clients.surviving_clients", package, at, "news", reader])
         for program in set(self.programs.values()):
             program.start(addresses)
 

@@ -6,9 +6,9 @@ Usage: backup_basics.py BIN [PART...]
 import copy
 import sys
 
-from harness.aged_clients import offsets_request
-from harness.backup_site import EPOCH_DISTANCE, backed_up, restore_target
-from harness.tiered_site import SMALL_SEGMENTS, Directory, run_parts
+from harness.clients.aged_clients import offsets_request
+from harness.servers.backup_site import EPOCH_DISTANCE, backed_up, restore_target
+from harness.servers.tiered_site import SMALL_SEGMENTS, Directory, run_parts
 
 INVALID_PRODUCER_EPOCH = 47
 

@@ -12,16 +12,16 @@ import struct
 import sys
 import time
 
-from harness.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
-from harness.aged_processes import flip
-from harness.aged_router import CONTROLLER, PATIENCE_SECONDS
-from harness.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
-from harness.kafka_asker import crc32c
+from harness.clients.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
+from harness.servers.aged_processes import flip
+from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
+from harness.servers.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
+from harness.clients.kafka_asker import crc32c
 from harness.kafka_tls import add_listeners
-from harness.link_sites import EARLIEST, TOPIC, Link
-from harness.object_stores import Minio
+from harness.servers.link_sites import EARLIEST, TOPIC, Link
+from harness.servers.object_stores import Minio
 from harness.sasl_cluster import client_file, jaas
-from harness.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, run_parts, wait
+from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, run_parts, wait
 from harness.waiting import eventually, holds_within
 
 WINDOW_SECONDS = 2

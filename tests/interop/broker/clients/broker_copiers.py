@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from harness.kafka_asker import Peer
+from harness.clients.kafka_asker import Peer
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_jars, kafka_logging, require
 from harness.waiting import eventually, holds_within

@@ -7,7 +7,7 @@ import json
 import subprocess
 import sys
 
-from harness.java_commands import CONFIGS, Java
+from harness.clients.java_commands import CONFIGS, Java
 from harness.kafka_servers import Checks, kafka_jars, pair
 from harness.zk_servers import SKIPPED, java_command
 

@@ -10,11 +10,11 @@ import tempfile
 import time
 import types
 
-from harness.java_background import PATIENCE_SECONDS, Background
+from harness.clients.java_background import PATIENCE_SECONDS, Background
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_logging
-from harness.kraft import kafka_4_jars
+from harness.servers.kraft import kafka_4_jars
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 

@@ -11,9 +11,9 @@ import struct
 import sys
 import threading
 
-from harness.aged_router import CONTROLLER
-from harness.kafka_proxy import KafkaProxy, each_partition, framed
-from harness.link_sites import LINK_FEATURE, kraft_site, millrace_site, run_parts, split_batches
+from harness.clients.aged_router import CONTROLLER
+from harness.faults.kafka_proxy import KafkaProxy, each_partition, framed
+from harness.servers.link_sites import LINK_FEATURE, kraft_site, millrace_site, run_parts, split_batches
 from harness.sasl_cluster import run
 
 MEBIBYTE = 1 << 20

@@ -8,13 +8,13 @@ import os
 import subprocess
 import sys
 
-from harness.aged_clients import ITERATIONS
-from harness.aged_router import ANY, CONTROLLER
+from harness.clients.aged_clients import ITERATIONS
+from harness.clients.aged_router import ANY, CONTROLLER
 from harness.kafka_messages import values_of
 from harness.kafka_servers import require
 from harness.kafka_tls import Authority, add_listeners
-from harness.kdc import REALM, key_distribution_center
-from harness.link_sites import TOPIC, Link, kraft_site, millrace_site, run_parts
+from harness.servers.kdc import REALM, key_distribution_center
+from harness.servers.link_sites import TOPIC, Link, kraft_site, millrace_site, run_parts
 from harness.sasl_cluster import PACKAGE, Provider, client_file, jaas, mechanism_line, run
 
 PASSWORD = "pass-of-the-source"

@@ -10,15 +10,15 @@ import subprocess
 import sys
 import time
 
-from harness.aged_clients import ClassicMember, Producer
-from harness.aged_ledger import Ledger
-from harness.aged_router import CONTROL, CONTROLLER
+from harness.clients.aged_clients import ClassicMember, Producer
+from harness.scenarios.aged_ledger import Ledger
+from harness.clients.aged_router import CONTROL, CONTROLLER
 from harness.kafka_messages import errors_of, values_of
-from harness.kafka_proxy import KafkaProxy, each_partition
+from harness.faults.kafka_proxy import KafkaProxy, each_partition
 from harness.kafka_servers import WITH_FEATURES, require
-from harness.kraft import kafka_4_jars
-from harness.link_readers import compiled, java_readers, kcat_reader
-from harness.link_sites import COMPACTED, EARLIEST, EPOCH_DISTANCE, POLICY_VIOLATION, header_of, kraft_site, millrace_site, run_parts
+from harness.servers.kraft import kafka_4_jars
+from harness.clients.link_readers import compiled, java_readers, kcat_reader
+from harness.servers.link_sites import COMPACTED, EARLIEST, EPOCH_DISTANCE, POLICY_VIOLATION, header_of, kraft_site, millrace_site, run_parts
 from harness.waiting import holds_within
 
 FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 74, 75

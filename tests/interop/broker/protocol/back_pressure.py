@@ -21,7 +21,7 @@ import time
 import urllib.parse
 
 from harness import bare_machine, zk_client
-from harness.console_process import Console
+from harness.servers.console_process import Console
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_tls import Authority, add_listeners

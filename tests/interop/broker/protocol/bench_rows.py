@@ -10,7 +10,7 @@ import sys
 import tempfile
 import time
 
-from harness.delaying_proxy import HttpDelayingProxy
+from harness.faults.delaying_proxy import HttpDelayingProxy
 from harness.kafka_servers import Checks
 from harness.paths import TESTS
 from harness.unchecked import report_unchecked

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import zlib
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks

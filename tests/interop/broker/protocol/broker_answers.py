@@ -8,7 +8,7 @@ import struct
 import sys
 import time
 
-from harness.kafka_asker import (BAD_ASSIGNMENT, BAD_CONFIG, BAD_FACTOR, BAD_PARTITIONS, BAD_REQUEST, BAD_VERSION, EXISTS, TIME, Asker,
+from harness.clients.kafka_asker import (BAD_ASSIGNMENT, BAD_CONFIG, BAD_FACTOR, BAD_PARTITIONS, BAD_REQUEST, BAD_VERSION, EXISTS, TIME, Asker,
                                  Peer, batch, int16)
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import array, text

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_messages import APIS, Caller, Codec, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair

@@ -13,7 +13,7 @@ from kazoo.client import KazooClient
 from harness.bad_line import BadLine
 from harness.kafka_messages import errors_of
 from harness.kafka_servers import Checks
-from harness.plain_cluster import assigned_topic, call, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, plain_cluster
 
 REQUEST_TIMED_OUT = 7
 TOPIC_RESOURCE = 2

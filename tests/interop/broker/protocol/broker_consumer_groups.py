@@ -13,7 +13,7 @@ from harness.acl_matrix import acl
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import APIS, Caller, Codec, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks
-from harness.kraft import kafka_4_jars, kraft_broker
+from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair

@@ -9,7 +9,7 @@ import sys
 import tempfile
 import threading
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks

@@ -16,7 +16,7 @@ from harness.free_port import free_port
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Checks, kafka_jars, pair
-from harness.kraft import kafka_4_jars
+from harness.servers.kraft import kafka_4_jars
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 from harness.zk_security import Authority

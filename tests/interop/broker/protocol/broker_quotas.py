@@ -11,7 +11,7 @@ import sys
 import time
 
 from harness import zk_client
-from harness.kafka_asker import BAD_REQUEST, BAD_VERSION, EXISTS, Asker, batch, int16
+from harness.clients.kafka_asker import BAD_REQUEST, BAD_VERSION, EXISTS, Asker, batch, int16
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging, pair
 from harness.kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text
 from harness.waiting import holds_within

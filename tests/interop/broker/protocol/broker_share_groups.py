@@ -10,7 +10,7 @@ import tempfile
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks
-from harness.kraft import kafka_4_jars
+from harness.servers.kraft import kafka_4_jars
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 

@@ -17,7 +17,7 @@ import sys
 import tempfile
 
 from harness import rdkafka
-from harness.kafka_asker import Peer, batch, int16
+from harness.clients.kafka_asker import Peer, batch, int16
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_jars, kafka_logging, require
 from harness.kafka_wire import array, text

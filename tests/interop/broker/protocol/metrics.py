@@ -14,7 +14,7 @@ import tempfile
 
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks, require
-from harness.prometheus import Prometheus, get
+from harness.servers.prometheus import Prometheus, get
 from harness.waiting import holds_within
 from harness.zk_servers import Server
 

@@ -13,7 +13,7 @@ from unittest import mock
 
 from kazoo.client import KazooClient
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks
 from harness.waiting import eventually, holds_within

@@ -12,8 +12,8 @@ import sys
 import tempfile
 
 from harness.bad_line import BadLine
-from harness.java_background import PATIENCE_SECONDS, Background
-from harness.java_commands import Java
+from harness.clients.java_background import PATIENCE_SECONDS, Background
+from harness.clients.java_commands import Java
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
 from harness.waiting import eventually

@@ -9,7 +9,7 @@ import zlib
 
 from harness.kafka_messages import errors_of
 from harness.kafka_servers import Checks
-from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.waiting import eventually
 
 SETTINGS = ["socket.request.max.bytes=200000000", "message.max.bytes=200000000", "min.insync.replicas=2"]

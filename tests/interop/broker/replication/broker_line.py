@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 from harness.bad_line import BadLine
-from harness.host_names import HostNames
+from harness.faults.host_names import HostNames
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Broker, Checks, require
 from harness.waiting import eventually, holds_within

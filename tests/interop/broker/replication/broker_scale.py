@@ -12,7 +12,7 @@ import time
 
 from harness.kafka_messages import errors_of
 from harness.kafka_servers import Checks
-from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.waiting import eventually, holds_within
 from harness.zk_client import CREATE, MULTI, Client, create, multi
 

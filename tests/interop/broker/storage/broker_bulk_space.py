@@ -9,10 +9,10 @@ import subprocess
 import sys
 
 from harness.failing_disks import folder_of_images, mount, run
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_messages import errors_of
 from harness.kafka_servers import Checks
-from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.waiting import eventually, holds_within
 
 RECORDS = batch(value=bytes(250_000))

@@ -11,7 +11,7 @@ import pathlib
 import sys
 import time
 
-from harness.kafka_asker import TIME, batch
+from harness.clients.kafka_asker import TIME, batch
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import Wire, fetch

@@ -11,10 +11,10 @@ import sys
 import time
 
 from harness.failing_disks import fill, folder_of_images, mount, mount_image, run
-from harness.journals import USE_JOURNAL, has_journal
+from harness.faults.journals import USE_JOURNAL, has_journal
 from harness.kafka_servers import Checks, require
 from harness.kafka_wire import Wire, fetch
-from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.waiting import eventually, holds_within
 
 SETTINGS = [*USE_JOURNAL, "replica.lag.time.max.ms=3000", "zookeeper.session.timeout.ms=6000", "auto.leader.rebalance.enable=false",

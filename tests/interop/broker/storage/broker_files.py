@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.journals import USE_JOURNAL, has_journal
+from harness.faults.journals import USE_JOURNAL, has_journal
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging
 from harness.zk_servers import SKIPPED, Server, java_command
 

@@ -10,11 +10,11 @@ import threading
 import time
 
 from harness.failing_disks import fill, folder_of_images, mount, mount_image, run
-from harness.journals import USE_JOURNAL
-from harness.kafka_asker import batch
+from harness.faults.journals import USE_JOURNAL
+from harness.clients.kafka_asker import batch
 from harness.kafka_messages import errors_of, values_of
 from harness.kafka_servers import Checks, require
-from harness.plain_cluster import call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import call, partitions_of, plain_cluster
 from harness.waiting import eventually, holds_within
 
 STORAGE_ERROR = 56

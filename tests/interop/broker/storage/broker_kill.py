@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-from harness.journals import USE_JOURNAL, replay_faults, replays
+from harness.faults.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_servers import RecordLoad, pair
 
 TOPIC = "load"

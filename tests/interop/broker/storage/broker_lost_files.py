@@ -11,7 +11,7 @@ import unittest
 
 from harness.cli_runs import BIN, run
 from harness.kafka_servers import require
-from harness.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
+from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
 from harness.waiting import eventually
 
 SETTINGS = ["log.segment.bytes=4000", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=4000"]

@@ -5,7 +5,7 @@ Usage: tier_basics.py BIN
 """
 import sys
 
-from harness.tiered_site import SWITCHED_OFF, TIERED, remote_segments, run_parts, wait
+from harness.servers.tiered_site import SWITCHED_OFF, TIERED, remote_segments, run_parts, wait
 
 
 def there_and_back(rig):

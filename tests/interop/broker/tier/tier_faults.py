@@ -8,12 +8,12 @@ import shutil
 import subprocess
 import sys
 
-from harness.aged_ledger import split
-from harness.aged_processes import flip
-from harness.aged_router import decode_batches
-from harness.link_sites import EARLIEST
-from harness.object_stores import Minio
-from harness.tiered_site import (EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, Directory, local_segments,
+from harness.scenarios.aged_ledger import split
+from harness.servers.aged_processes import flip
+from harness.clients.aged_router import decode_batches
+from harness.servers.link_sites import EARLIEST
+from harness.servers.object_stores import Minio
+from harness.servers.tiered_site import (EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, Directory, local_segments,
                                  remote_segments, run_parts, wait)
 from harness.waiting import holds_within
 

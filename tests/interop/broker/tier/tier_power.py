@@ -15,11 +15,11 @@ import sys
 import time
 
 from harness.failing_disks import Disk, fail_power_of_brokers, folder_of_images
-from harness.journals import USE_JOURNAL
+from harness.faults.journals import USE_JOURNAL
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_servers import RecordLoad
 from harness.paths import HARNESS
-from harness.tiered_site import SWITCHED_OFF, TIERED, Directory, local_segments, remote_segments, run_parts, wait
+from harness.servers.tiered_site import SWITCHED_OFF, TIERED, Directory, local_segments, remote_segments, run_parts, wait
 from harness.waiting import eventually
 
 PARTITIONS = 3
@@ -72,7 +72,7 @@ def survive(rig, rdkafka_load, images, count, losses, chance):
     site.start().create("load", PARTITIONS, {**TIERED, "segment.bytes": "30000"})
     places = site.places("load")
     with RecordLoad(rdkafka_load, site.addresses, "load", PARTITIONS, rig.folder / "acknowledged",
-                    writer=HARNESS / "wide_producer.py") as load:
+                    writer=HARNESS / "clients/wide_producer.py") as load:
         for done in range(1, losses + 1):
             lose_power(site, store, load, chance)
             print(f"-- loss {done} of {losses}, {load.acknowledged()} records acknowledged", flush=True)

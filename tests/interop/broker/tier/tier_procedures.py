@@ -6,9 +6,9 @@ Usage: tier_procedures.py BIN [PART...]
 import shutil
 import sys
 
-from harness.aged_ledger import split
-from harness.link_sites import EARLIEST, Link
-from harness.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments,
+from harness.scenarios.aged_ledger import split
+from harness.servers.link_sites import EARLIEST, Link
+from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments,
                                  run_parts, wait)
 
 

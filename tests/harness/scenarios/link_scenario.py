@@ -7,7 +7,7 @@ import re
 
 from harness.waiting import eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 EXAMPLE = ROOT / "examples" / "two-sites.yaml"
 MECHANISMS = {"east": "SCRAM-SHA-256", "west": "PLAIN"}
 

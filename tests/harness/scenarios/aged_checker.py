@@ -2,11 +2,11 @@
 import collections
 import contextlib
 
-from harness.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, TransactionalProducer, authenticates,
+from harness.clients.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, TransactionalProducer, authenticates,
                                   committed_offsets, triples)
-from harness.aged_cluster import BROKER, PROTECTED_TOPIC, TOPIC
-from harness.aged_ledger import place_of, split
-from harness.aged_router import Connection, Fault, NotYet, parse_addresses
+from harness.scenarios.aged_cluster import BROKER, PROTECTED_TOPIC, TOPIC
+from harness.scenarios.aged_ledger import place_of, split
+from harness.clients.aged_router import Connection, Fault, NotYet, parse_addresses
 from harness.kafka_messages import values_of
 from harness.kafka_servers import shorten
 

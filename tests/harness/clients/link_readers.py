@@ -4,10 +4,10 @@ import shutil
 import subprocess
 import sys
 
-from harness.aged_ledger import place_of
-from harness.aged_router import PATIENCE_SECONDS
+from harness.scenarios.aged_ledger import place_of
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.kafka_servers import kafka_logging
-from harness.link_sites import SMALL_JVM
+from harness.servers.link_sites import SMALL_JVM
 from harness.paths import CLIENT_SOURCES
 from harness.zk_servers import java_command
 
@@ -57,7 +57,7 @@ def java_readers(stack, folder, classes, topics, *readers):
 
 
 def rdkafka_reader(stack, folder, group, topic):
-    return Program(stack, folder, group, lambda addresses: [sys.executable, "-m", "harness.rdkafka_reader", addresses, group, topic])
+    return Program(stack, folder, group, lambda addresses: [sys.executable, "-m", "harness.clients.rdkafka_reader", addresses, group, topic])
 
 
 def kcat_reader(stack, folder, name, topic):

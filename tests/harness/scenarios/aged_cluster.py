@@ -1,10 +1,10 @@
 """Gives any cluster of three or more brokers a history in a few seconds. aged_checker.py compares the cluster with that history."""
 import collections
 
-from harness.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, Producer, TransactionalProducer, Worker,
+from harness.clients.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, Producer, TransactionalProducer, Worker,
                                   salted)
-from harness.aged_ledger import ABORTED, Ledger, split
-from harness.aged_router import ANY, CONTROLLER, NotYet, Router, connect
+from harness.scenarios.aged_ledger import ABORTED, Ledger, split
+from harness.clients.aged_router import ANY, CONTROLLER, NotYet, Router, connect
 from harness.kafka_messages import errors_of, values_of
 
 TOPIC, BROKER, GROUP = 2, 4, 32  # the types of resources that have settings

@@ -7,7 +7,7 @@ import sys
 from kafka import KafkaConsumer, KafkaProducer
 
 from harness.paths import SUPPORT
-from harness.registry_process import Registry
+from harness.servers.registry_process import Registry
 
 API_VERSION = 2, 1, 0
 MEMORY_BYTES = 512 << 20

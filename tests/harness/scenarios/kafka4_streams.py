@@ -2,7 +2,7 @@
 import base64
 import struct
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_messages import errors_of, values_of
 
 UNKNOWN_ID = bytes(range(1, 17))

@@ -8,9 +8,9 @@ import tempfile
 import time
 import traceback
 
-from harness.aged_cluster import AgedCluster
+from harness.scenarios.aged_cluster import AgedCluster
 from harness.free_port import free_port
-from harness.journals import USE_JOURNAL
+from harness.faults.journals import USE_JOURNAL
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks
 from harness.zk_servers import Server

@@ -3,7 +3,7 @@ import pathlib
 import re
 import textwrap
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 TAKE_OVER_PAGE = DOCS / "migration" / "take-over.md"
 
 

@@ -12,7 +12,7 @@ import time
 import traceback
 import uuid
 
-from harness.kafka_asker import batch
+from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import PARTITIONS
 from harness.kafka_messages import Caller, errors_of, values_of
 

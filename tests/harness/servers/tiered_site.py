@@ -7,14 +7,14 @@ import subprocess
 import tempfile
 import traceback
 
-from harness.aged_checker import same_records
-from harness.aged_clients import triples
-from harness.aged_ledger import split
-from harness.aged_router import CONTROLLER, PATIENCE_SECONDS
+from harness.scenarios.aged_checker import same_records
+from harness.clients.aged_clients import triples
+from harness.scenarios.aged_ledger import split
+from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import values_of
 from harness.kafka_servers import Checks
-from harness.link_sites import EARLIEST, Site, site_settings
+from harness.servers.link_sites import EARLIEST, Site, site_settings
 from harness.waiting import eventually
 
 TIER_FEATURE = "millrace.tier.version"

@@ -5,8 +5,8 @@ import socket
 import struct
 import time
 
-from harness.aged_ledger import place_of, split
-from harness.kafka_asker import crc32c
+from harness.scenarios.aged_ledger import place_of, split
+from harness.clients.kafka_asker import crc32c
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import shorten
 

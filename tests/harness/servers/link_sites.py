@@ -10,15 +10,15 @@ import tempfile
 import time
 import traceback
 
-from harness.aged_checker import latest_values
-from harness.aged_clients import Producer, TransactionalProducer, committed_offsets
-from harness.aged_ledger import Ledger, place_of, split
-from harness.aged_router import CONTROLLER, PATIENCE_SECONDS, Fault, NotYet, Router, encode_batch
+from harness.scenarios.aged_checker import latest_values
+from harness.clients.aged_clients import Producer, TransactionalProducer, committed_offsets
+from harness.scenarios.aged_ledger import Ledger, place_of, split
+from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS, Fault, NotYet, Router, encode_batch
 from harness.free_port import free_port
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import values_of
 from harness.kafka_servers import Broker, Checks, kafka_logging, shorten
-from harness.kraft import KraftBroker, kafka_4_jars
+from harness.servers.kraft import KraftBroker, kafka_4_jars
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 

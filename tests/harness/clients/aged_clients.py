@@ -6,8 +6,8 @@ import hmac
 import struct
 import time
 
-from harness.aged_ledger import ABORTED, COMMITTED, OPEN, place_of, split
-from harness.aged_router import ANY, TRANSACTIONAL, Fault, NotYet, encode_batch
+from harness.scenarios.aged_ledger import ABORTED, COMMITTED, OPEN, place_of, split
+from harness.clients.aged_router import ANY, TRANSACTIONAL, Fault, NotYet, encode_batch
 from harness.kafka_messages import errors_of, values_of
 from harness.kafka_wire import array, text
 

@@ -2,7 +2,7 @@
 import math
 import time
 
-from harness.aged_router import CONTROLLER, PATIENCE_SECONDS, Fault
+from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS, Fault
 from harness.waiting import holds_within
 
 SECRET = "the-secret-of-the-backup"

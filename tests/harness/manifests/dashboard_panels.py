@@ -2,7 +2,7 @@
 import json
 import re
 
-from harness.helm_chart import DASHBOARDS
+from harness.manifests.helm_chart import DASHBOARDS
 
 BOARDS = {path.stem.removeprefix("millrace-"): json.loads(path.read_text()) for path in DASHBOARDS}
 # $namespace and $cluster by role.

@@ -1,0 +1,1 @@
+"""Clients and tools that talk to the servers."""

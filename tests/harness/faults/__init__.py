@@ -1,0 +1,1 @@
+"""Disks, networks and peers that misbehave."""

@@ -1,0 +1,1 @@
+"""The chart, the dashboards and the files of other Kubernetes tools."""
