@@ -11,10 +11,10 @@ import tempfile
 import time
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
 from harness.ensemble import Ensemble
 from harness.kafka_cluster import Cluster
 from harness.paths import ROOT
+from harness.servers.console_process import Console
 
 # Each topic has its replicas, the records of a second, and the second at which its producer starts.
 TRAFFIC = {"orders": ("0:1:2,1:2:0,2:0:1", 1200, 0), "payments": ("2:1:0,0:2:1", 700, 20)}

@@ -19,14 +19,14 @@ from matplotlib.figure import Figure
 from PIL import Image
 
 from harness.cluster_life import READY_SECONDS
-from harness.manifests.dashboard_panels import colour_of, filled
 from harness.free_port import free_port
+from harness.manifests.dashboard_panels import colour_of, filled
 from harness.manifests.helm_chart import DASHBOARDS
 from harness.monitored_cluster import Monitored
 from harness.operator_cluster import run_steps
 from harness.paths import ROOT
-from harness.servers.prometheus import Prometheus
 from harness.scaling_scenario import resource
+from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually
 
 SECONDS = 150

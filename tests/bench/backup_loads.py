@@ -8,8 +8,8 @@ import time
 
 from broker_cluster import SPREAD, WIDTH, temporary_folder
 from harness.clients.aged_router import Router
-from harness.servers.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
 from harness.faults.delaying_proxy import HttpDelayingProxy
+from harness.servers.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
 from harness.servers.object_stores import Minio
 from kafka_load import SECONDS, metadata, produce, record_batch
 from link_loads import high_watermarks

@@ -18,10 +18,10 @@ import time
 from kazoo.client import KazooClient
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.paths import ROOT
+from harness.servers.console_process import Console
 from harness.waiting import eventually
 from harness.zk_servers import Server
 from many_topics import require

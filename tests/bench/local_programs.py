@@ -16,11 +16,11 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator
 
+from harness.clients.tool_names import NAMES
 from harness.cluster_life import READY_SECONDS, is_ready
 from harness.free_port import free_port
 from harness.operator_cluster import Operator
 from harness.paths import TESTS
-from harness.clients.tool_names import NAMES
 from harness.waiting import eventually
 from processes import cpu_seconds
 

@@ -28,10 +28,10 @@ from broker_cluster import JVM, PROMPT_DELETION
 from brokers import Brokers
 from comparison import Comparison
 from coordinators import Coordinators
-from harness.free_port import free_port
-from harness.servers.old_releases import PREVIOUS_RELEASE, build_release
-from harness.paths import ROOT
 from harness.faults.slow_disk import MAKE_FILE_SYSTEM
+from harness.free_port import free_port
+from harness.paths import ROOT
+from harness.servers.old_releases import PREVIOUS_RELEASE, build_release
 from harness.waiting import eventually
 from kafka_load import Connection, delete_topics
 from large_console import report_console

@@ -9,8 +9,8 @@ import time
 from aged_pods import BrokerPods
 from clients import Clients
 from harness.clients.aged_clients import TransactionalProducer
-from harness.scenarios.aged_ledger import Ledger
 from harness.clients.aged_router import Router
+from harness.scenarios.aged_ledger import Ledger
 from harness.waiting import eventually
 from namespace import Namespace, is_settled, resource
 from testbed import PATIENCE

@@ -9,11 +9,11 @@ import tempfile
 
 from aged_pods import BrokerPods
 from clients import ClientLog
+from harness.clients.aged_router import connect
+from harness.kafka_tls import Authority
 from harness.scenarios import aged_checker
 from harness.scenarios.aged_cluster import AgedCluster
-from harness.clients.aged_router import connect
 from harness.scenarios.hand_back import TAKE_OVER_PAGE, remove_marks
-from harness.kafka_tls import Authority
 from harness.waiting import eventually
 from java_servers import FORMER_POD, JavaNodes, Volumes, java_brokers, java_zookeepers, zookeeper_shell
 from logins import properties

@@ -9,9 +9,9 @@ import subprocess
 from aged_pods import BrokerPods
 from clients import Clients
 from harness.manifests import velero
+from harness.page_shell import PageShell
 from harness.scenarios import aged_checker
 from harness.scenarios.aged_cluster import AgedCluster
-from harness.page_shell import PageShell
 from harness.waiting import eventually
 from namespace import Namespace, is_settled, name_of, resource
 from testbed import IMAGE, KEPT, NEXT_IMAGE, PATIENCE, ROOT

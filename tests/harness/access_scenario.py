@@ -10,8 +10,8 @@ import time
 
 from harness.cluster_life import READY_SECONDS
 from harness.operator_cluster import type_page
-from harness.servers.prometheus import get
 from harness.scenarios.team_scenario import Teams
+from harness.servers.prometheus import get
 from harness.waiting import eventually
 
 BROKERS = [f"demo-main-{number}" for number in range(3)]

@@ -16,9 +16,9 @@ import threading
 import time
 import urllib.request
 
-from harness.servers.api_server import Server
 from harness.free_port import free_port
 from harness.operator_cluster import Operator
+from harness.servers.api_server import Server
 from harness.waiting import eventually
 
 GROUPS = {"leases": "/apis/coordination.k8s.io/v1", "poddisruptionbudgets": "/apis/policy/v1", "networkpolicies": "/apis/networking.k8s.io/v1",

@@ -12,11 +12,11 @@ import sys
 import tarfile
 import tempfile
 
+from harness.kafka_servers import Checks
 from harness.scenarios.aged_checker import check, faults_of
 from harness.scenarios.aged_cluster import AgedCluster
 from harness.scenarios.aged_ledger import Ledger
 from harness.servers.aged_processes import Processes, aged_processes
-from harness.kafka_servers import Checks
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "aged"
 # An archive is opened years after it was written.

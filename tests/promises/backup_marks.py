@@ -9,7 +9,8 @@ import sys
 
 from harness.servers.backup_site import backed_up
 from harness.servers.old_releases import check_refuses, with_previous_broker
-from harness.servers.tiered_site import Directory, run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import Directory, wait
 
 FEATURE = "millrace.backup.version"
 

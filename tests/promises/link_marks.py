@@ -11,9 +11,10 @@ import sys
 import tempfile
 
 from harness.kafka_servers import START_SECONDS, Checks
-from harness.servers.link_sites import COMPACTED, LINK_FEATURE, Link, millrace_site
-from harness.servers.old_releases import check_refuses, with_previous_broker
 from harness.sasl_cluster import run
+from harness.servers.link_sites import LINK_FEATURE, Link
+from harness.servers.old_releases import check_refuses, with_previous_broker
+from harness.servers.site import COMPACTED, millrace_site
 from harness.waiting import holds_within
 
 checks = Checks("link_marks")

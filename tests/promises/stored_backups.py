@@ -13,7 +13,8 @@ import tarfile
 from harness.clients.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
 from harness.clients.aged_router import CONTROLLER
 from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
-from harness.servers.tiered_site import TIERED, Directory, run_parts
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import TIERED, Directory
 
 HERE = pathlib.Path(__file__).parent
 FOR_A_CENTURY = f"millrace.backup.retention.ms={100 * 365 * 86_400_000}"

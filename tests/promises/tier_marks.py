@@ -7,9 +7,10 @@ directory. Exits with status 77 (skipped) without that history.
 """
 import sys
 
-from harness.servers.link_sites import EARLIEST
 from harness.servers.old_releases import check_refuses, with_previous_broker
-from harness.servers.tiered_site import KEYS, SWITCHED_OFF, TIER_FEATURE, TIERED, run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.site import EARLIEST
+from harness.servers.tiered_site import KEYS, SWITCHED_OFF, TIER_FEATURE, TIERED, wait
 
 
 def there_and_back(rig, old_broker):

@@ -6,10 +6,10 @@ import hmac
 import struct
 import time
 
-from harness.scenarios.aged_ledger import ABORTED, COMMITTED, OPEN, place_of, split
 from harness.clients.aged_router import ANY, TRANSACTIONAL, Fault, NotYet, encode_batch
 from harness.kafka_messages import errors_of, values_of
 from harness.kafka_wire import array, text
+from harness.scenarios.aged_ledger import ABORTED, COMMITTED, OPEN, place_of, split
 
 # Kafka's default for transaction.max.timeout.ms. An open transaction has to outlive the procedure under test.
 TRANSACTION_MILLIS = 900_000

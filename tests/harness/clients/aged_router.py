@@ -5,10 +5,10 @@ import socket
 import struct
 import time
 
-from harness.scenarios.aged_ledger import place_of, split
 from harness.clients.kafka_asker import crc32c
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import shorten
+from harness.scenarios.aged_ledger import place_of, split
 
 PATIENCE_SECONDS = 60
 ANY, CONTROLLER = ("any", None), ("controller", None)

@@ -4,11 +4,11 @@ import shutil
 import subprocess
 import sys
 
-from harness.scenarios.aged_ledger import place_of
 from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.kafka_servers import kafka_logging
-from harness.servers.link_sites import SMALL_JVM
 from harness.paths import CLIENT_SOURCES
+from harness.scenarios.aged_ledger import place_of
+from harness.servers.site import SMALL_JVM
 from harness.zk_servers import java_command
 
 GO_MODULE = "module check\n\ngo 1.21\n\nrequire github.com/twmb/franz-go v1.21.7\n"
@@ -57,7 +57,8 @@ def java_readers(stack, folder, classes, topics, *readers):
 
 
 def rdkafka_reader(stack, folder, group, topic):
-    return Program(stack, folder, group, lambda addresses: [sys.executable, "-m", "harness.clients.rdkafka_reader", addresses, group, topic])
+    return Program(stack, folder, group,
+                   lambda addresses: [sys.executable, "-m", "harness.clients.rdkafka_reader", addresses, group, topic])
 
 
 def kcat_reader(stack, folder, name, topic):

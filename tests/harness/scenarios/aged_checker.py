@@ -4,11 +4,11 @@ import contextlib
 
 from harness.clients.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, TransactionalProducer, authenticates,
                                   committed_offsets, triples)
-from harness.scenarios.aged_cluster import BROKER, PROTECTED_TOPIC, TOPIC
-from harness.scenarios.aged_ledger import place_of, split
 from harness.clients.aged_router import Connection, Fault, NotYet, parse_addresses
 from harness.kafka_messages import values_of
 from harness.kafka_servers import shorten
+from harness.scenarios.aged_cluster import BROKER, PROTECTED_TOPIC, TOPIC
+from harness.scenarios.aged_ledger import place_of, split
 
 # After one wait has run out, the cluster has had its time, and the remaining parts only complete the report.
 SECONDS_AFTER_A_FAULT = 3

@@ -3,9 +3,9 @@ import collections
 
 from harness.clients.aged_clients import (ITERATIONS, SCRAM_SHA_512, ClassicMember, ConsumerMember, Producer, TransactionalProducer, Worker,
                                   salted)
-from harness.scenarios.aged_ledger import ABORTED, Ledger, split
 from harness.clients.aged_router import ANY, CONTROLLER, NotYet, Router, connect
 from harness.kafka_messages import errors_of, values_of
+from harness.scenarios.aged_ledger import ABORTED, Ledger, split
 
 TOPIC, BROKER, GROUP = 2, 4, 32  # the types of resources that have settings
 TOPIC_EXISTS, UNKNOWN_TOPIC, SECURITY_DISABLED, ELECTION_NOT_NEEDED, PREFERRED_LEADER_AWAY = 36, 3, 54, 84, 80

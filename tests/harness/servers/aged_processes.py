@@ -8,11 +8,11 @@ import tempfile
 import time
 import traceback
 
-from harness.scenarios.aged_cluster import AgedCluster
-from harness.free_port import free_port
 from harness.faults.journals import USE_JOURNAL
+from harness.free_port import free_port
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks
+from harness.scenarios.aged_cluster import AgedCluster
 from harness.zk_servers import Server
 
 # The intervals of the brokers are short, so that retention and the deletion of files happen while a test runs.

@@ -91,7 +91,7 @@ class Backups:
 
 
 def restore_target(rig, store, count=1, settings=()):
-    """A running cluster that expects a restore, and its Backups. rig is a Rig of tiered_site.py."""
+    """A running cluster that expects a restore, and its Backups."""
     site = rig.new_site(store.properties(), count, [*EXPECTS_RESTORE, *settings]).start()
     return site, Backups(site.router)
 

@@ -1,20 +1,15 @@
 """Clusters with a bucket, as processes, whose uploads and deletions do not wait long."""
 import base64
-import contextlib
 import pathlib
 import re
-import subprocess
-import tempfile
-import traceback
 
-from harness.scenarios.aged_checker import same_records
 from harness.clients.aged_clients import triples
-from harness.scenarios.aged_ledger import split
 from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import values_of
-from harness.kafka_servers import Checks
-from harness.servers.link_sites import EARLIEST, Site, site_settings
+from harness.scenarios.aged_checker import same_records
+from harness.scenarios.aged_ledger import split
+from harness.servers.site import EARLIEST, Site, site_settings
 from harness.waiting import eventually
 
 TIER_FEATURE = "millrace.tier.version"
@@ -145,43 +140,3 @@ def local_segments(broker, place):
 def remote_segments(store, prefix):
     """The first offset and the key of each segment of a partition, in order."""
     return [(int(key.rpartition("/")[2][:20]), key) for key in sorted(store.objects(prefix + "segments/"))]
-
-
-class Rig:
-    """What a part of a test gets. Its servers end with it."""
-
-    def __init__(self, stack, checks, binaries, folder):
-        self.stack, self.checks, self.binaries, self.folder = stack, checks, binaries, folder
-        self.sites = []
-
-    def new_site(self, bucket, count=1, settings=()):
-        """Not started yet."""
-        self.sites.append(TieredSite(self.binaries, self.folder / f"site-{len(self.sites)}", bucket, count, settings))
-        self.stack.callback(self.sites[-1].kill)
-        return self.sites[-1]
-
-    def on_directory(self, count=1, settings=()):
-        """A running cluster and its bucket."""
-        store = Directory(self.folder / "bucket")
-        return self.new_site(store.properties(), count, settings).start(), store
-
-    def passed(self, what):
-        """Counts what the waits and assertions before it have shown."""
-        self.checks.check(what, True)
-
-
-def run_parts(name, parts, binaries, chosen):
-    """Calls each chosen part, or all, with a Rig. Returns the exit status of the test."""
-    checks, known = Checks(name), {part.__name__: part for part in parts}
-    for each in chosen or known:
-        print(f"-- {each}", flush=True)
-        failures = checks.failures
-        with tempfile.TemporaryDirectory(prefix="tier-") as folder, contextlib.ExitStack() as stack:
-            rig = Rig(stack, checks, pathlib.Path(binaries).resolve(), pathlib.Path(folder))
-            try:
-                known[each](rig)
-            except (AssertionError, RuntimeError, subprocess.SubprocessError):
-                checks.check(f"{each} comes to its end", False, traceback.format_exc())
-            if checks.failures > failures:
-                print(*(site.report() for site in rig.sites), sep="\n", flush=True)
-    return checks.exit_code()

@@ -6,11 +6,11 @@ Usage: aged_damage.py BIN [PROCEDURE…].
 import json
 import sys
 
+from harness.clients.aged_router import CONTROL, PATIENCE_SECONDS, TRANSACTIONAL, NotYet, decode_batches
 from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_cluster import BALANCES
 from harness.scenarios.aged_ledger import place_of
 from harness.servers.aged_processes import aged_processes, flip, run_procedures
-from harness.clients.aged_router import CONTROL, PATIENCE_SECONDS, TRANSACTIONAL, NotYet, decode_batches
 from harness.waiting import eventually
 
 MAGIC_POSITION = 16

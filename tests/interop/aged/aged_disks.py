@@ -8,11 +8,11 @@ import shutil
 import sys
 
 from harness import failing_disks
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_cluster import BALANCES
 from harness.scenarios.aged_ledger import split
 from harness.servers.aged_processes import aged_processes, run_procedures
-from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.waiting import eventually
 
 

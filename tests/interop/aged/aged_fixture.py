@@ -6,12 +6,12 @@ Usage: aged_fixture.py BIN [PROCEDURE…].
 import copy
 import sys
 
-from harness.scenarios.aged_checker import check, faults_of
 from harness.clients.aged_clients import SCRAM_SHA_512, Producer, TransactionalProducer, Worker, offsets_request, salted
+from harness.clients.aged_router import CONTROLLER
+from harness.scenarios.aged_checker import check, faults_of
 from harness.scenarios.aged_cluster import BALANCES, BROKER, PROTECTED_TOPIC, TOPIC
 from harness.scenarios.aged_ledger import ABORTED, COMMITTED, OPEN
 from harness.servers.aged_processes import aged_processes, run_procedures
-from harness.clients.aged_router import CONTROLLER
 
 # Every wait of the checker runs out in this test.
 PATIENCE_SECONDS = 0.2

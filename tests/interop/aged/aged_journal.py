@@ -7,10 +7,10 @@ import shutil
 import subprocess
 import sys
 
+from harness.faults.journals import has_journal, replay_faults
 from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_cluster import BALANCES
 from harness.servers.aged_processes import aged_processes, run_procedures
-from harness.faults.journals import has_journal, replay_faults
 
 
 def kill(aged, *numbers):

@@ -9,12 +9,13 @@ import copy
 import subprocess
 import sys
 
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.scenarios.aged_checker import TOPIC_SOURCE, check, same
 from harness.scenarios.aged_cluster import AgedCluster
 from harness.scenarios.aged_ledger import OPEN, place_of
 from harness.servers.aged_processes import Processes, aged_processes, run_procedures
-from harness.clients.aged_router import PATIENCE_SECONDS
-from harness.servers.link_sites import Link, Site
+from harness.servers.link_sites import Link
+from harness.servers.site import Site
 
 FEATURES = ["millrace.new.cluster.features=true"]
 

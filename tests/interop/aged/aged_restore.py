@@ -8,10 +8,10 @@ import shutil
 import sys
 import urllib.request
 
+from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_cluster import SMALL_SEGMENTS
 from harness.servers.aged_processes import aged_processes, run_procedures
-from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.waiting import eventually
 
 HOUR = "3600000"

@@ -7,11 +7,11 @@ Usage: aged_take_over.py BIN [PROCEDURE…]. Exits with status 77 (skipped) with
 import shutil
 import sys
 
-from harness.scenarios.aged_checker import check
-from harness.servers.aged_processes import aged_processes, run_procedures
 from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.kafka_servers import require
 from harness.operator_cluster import Cluster, Operator
+from harness.scenarios.aged_checker import check
+from harness.servers.aged_processes import aged_processes, run_procedures
 from harness.waiting import eventually
 
 CONFIG = {"log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "200", "group.initial.rebalance.delay.ms": "0",

@@ -10,10 +10,10 @@ import sys
 
 from kazoo.client import KazooClient
 
-from harness.scenarios.aged_checker import check
-from harness.servers.aged_processes import aged_processes, run_procedures
 from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.ensemble import Ensemble
+from harness.scenarios.aged_checker import check
+from harness.servers.aged_processes import aged_processes, run_procedures
 from harness.waiting import eventually
 
 

@@ -9,10 +9,10 @@ import pathlib
 import subprocess
 import sys
 
-from harness.scenarios.aged_checker import check, faults_of
-from harness.servers.aged_processes import aged_processes
 from harness.ensemble import Ensemble
 from harness.kafka_servers import Checks
+from harness.scenarios.aged_checker import check, faults_of
+from harness.servers.aged_processes import aged_processes
 from harness.servers.old_releases import PREVIOUS_RELEASE, build_release
 from harness.zk_servers import SKIPPED
 

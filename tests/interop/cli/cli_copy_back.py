@@ -9,13 +9,13 @@ import subprocess
 import sys
 import tempfile
 
-from harness.clients.aged_router import Router
 from harness.cli_runs import BIN, PATIENCE, run
+from harness.clients.aged_router import Router
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import values_of
 from harness.kafka_servers import Checks
-from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.rdkafka import Producer
+from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command
 

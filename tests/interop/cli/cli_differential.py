@@ -11,10 +11,10 @@ import sys
 import tempfile
 
 from harness.cli_runs import BIN
+from harness.clients.tool_comparison import LOGBACK, Comparison, run_ours
 from harness.free_port import free_port
 from harness.java_tools import JavaTools
 from harness.kafka_servers import Checks, kafka_jars, pair
-from harness.clients.tool_comparison import LOGBACK, Comparison, run_ours
 from harness.zk_servers import SKIPPED, java_jars
 
 LOG4J = "log4j.rootLogger=ERROR, out\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\n" \

@@ -15,8 +15,8 @@ import tempfile
 
 from harness import java_tools
 from harness.cli_runs import BIN
-from harness.kafka_servers import Checks
 from harness.clients.tool_comparison import LOGBACK, Comparison
+from harness.kafka_servers import Checks
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, Server, java_jars
 

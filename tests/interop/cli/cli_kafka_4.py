@@ -14,11 +14,11 @@ import sys
 import tempfile
 
 from harness.cli_runs import BIN, PATIENCE, run
+from harness.clients.tool_comparison import Comparison
 from harness.java_tools import CLASSES_OF_KAFKA_4, JavaTools
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
 from harness.servers.kraft import kafka_4_jars, kraft_broker
-from harness.clients.tool_comparison import Comparison
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 

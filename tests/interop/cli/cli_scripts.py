@@ -17,8 +17,8 @@ import unittest
 from kazoo.client import KazooClient
 
 from harness.cli_runs import BIN, PATIENCE, run
-from harness.free_port import free_port
 from harness.clients.kafka_asker import crc32c
+from harness.free_port import free_port
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Broker
 from harness.kafka_tls import Authority

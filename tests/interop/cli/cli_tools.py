@@ -17,8 +17,8 @@ import time
 import unittest
 
 from harness.cli_runs import BIN, PATIENCE, Terminal, run
-from harness.free_port import free_port
 from harness.clients.tool_names import NAMES
+from harness.free_port import free_port
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually
 

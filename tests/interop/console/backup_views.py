@@ -14,12 +14,12 @@ import yaml
 
 from harness.clients.aged_router import CONTROLLER, Router
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
-from harness.manifests.dashboard_panels import BOARDS
-from harness.manifests.helm_chart import CHART
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, require
+from harness.manifests.dashboard_panels import BOARDS
+from harness.manifests.helm_chart import CHART
 from harness.monitored_cluster import OF_BACKUP, queries_of, series_of
+from harness.servers.console_process import Console
 from harness.servers.prometheus import Prometheus
 from harness.waiting import eventually
 

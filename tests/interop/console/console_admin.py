@@ -15,11 +15,11 @@ import time
 import urllib.parse
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
 from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Checks, kafka_jars
+from harness.servers.console_process import Console
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 

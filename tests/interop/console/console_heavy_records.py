@@ -13,8 +13,8 @@ import sys
 import time
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
 from harness.kafka_servers import Checks, pair
+from harness.servers.console_process import Console
 
 MEGABYTE = 1_000_000
 RATE = 100_000

@@ -15,11 +15,11 @@ import time
 import urllib.parse
 
 from harness.clients.console_browser import NARROW, Browser
-from harness.servers.console_process import Console
 from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Checks
+from harness.servers.console_process import Console
 from harness.waiting import eventually
 
 SETTINGS = ["offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2", "transaction.state.log.num.partitions=1",

@@ -7,12 +7,12 @@ import contextlib
 import pathlib
 import sys
 
-from harness.cluster_life import READY_SECONDS
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
+from harness.cluster_life import READY_SECONDS
 from harness.kafka_servers import Checks
 from harness.operator_cluster import run_steps
 from harness.paths import ROOT
+from harness.servers.console_process import Console
 from harness.waiting import eventually
 
 NODES = "section[aria-label=Nodes]"

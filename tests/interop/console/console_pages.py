@@ -17,10 +17,10 @@ from kazoo.client import KazooClient
 from selenium.webdriver.common.keys import Keys
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
 from harness.ensemble import Ensemble
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, kafka_jars
+from harness.servers.console_process import Console
 from harness.zk_servers import SKIPPED
 
 # It has no slash, so that it can name a znode.

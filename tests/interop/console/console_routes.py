@@ -19,10 +19,10 @@ import urllib.parse
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
-from harness.servers.console_process import Console
 from harness.free_port import free_port
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
+from harness.servers.console_process import Console
 from harness.waiting import eventually
 
 SECRET = "correct-horse"

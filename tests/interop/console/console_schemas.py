@@ -18,12 +18,12 @@ import time
 import urllib.parse
 
 from harness.clients.console_browser import Browser
-from harness.servers.console_process import Console
-from harness.free_port import free_port
 from harness.clients.kafka_asker import batch
+from harness.free_port import free_port
 from harness.kafka_cluster import Cluster
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_servers import Checks
+from harness.servers.console_process import Console
 from harness.servers.registry_process import Registry, avro_record
 from harness.waiting import eventually
 

@@ -9,8 +9,8 @@ import sys
 import tempfile
 
 from harness.ensemble import Ensemble
-from harness.kafka_servers import Checks
 from harness.faults.small_disk import SmallDisk
+from harness.kafka_servers import Checks
 from harness.waiting import eventually, holds_within
 from harness.zk_client import CHILDREN, CLOSE, CREATE, EPHEMERAL, MULTI, SET, SYNC, Client, create, multi, read, set_data, text
 from harness.zk_servers import Server

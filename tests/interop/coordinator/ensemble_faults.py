@@ -10,9 +10,9 @@ import sys
 from functools import partial
 
 from harness.ensemble import Ensemble
-from harness.scenarios.ensemble_load import SETTINGS, under_load
 from harness.faults.host_names import HostNames
 from harness.kafka_servers import Checks
+from harness.scenarios.ensemble_load import SETTINGS, under_load
 from harness.zk_client import CREATE, GET, SET, SYNC, Client, create, read, set_data, text
 from harness.zk_workload import Workload
 

@@ -6,8 +6,8 @@ import contextlib
 import sys
 
 from harness.ensemble import SETTLED_SECONDS, Ensemble
-from harness.kafka_servers import Checks
 from harness.faults.small_disk import SmallDisk
+from harness.kafka_servers import Checks
 from harness.waiting import holds_within
 from harness.zk_client import CREATE, GET, SYNC, Client, create, read, text
 from harness.zk_servers import SKIPPED

@@ -12,9 +12,9 @@ import sys
 from functools import partial
 
 from harness.ensemble import Ensemble
-from harness.scenarios.ensemble_load import SETTINGS, WRITES_BETWEEN, Faults, under_load
 from harness.failing_disks import Disk, fail_power, folder_of_images, skip
 from harness.kafka_servers import Checks
+from harness.scenarios.ensemble_load import SETTINGS, WRITES_BETWEEN, Faults, under_load
 from harness.waiting import holds_within
 
 PURGES = ["autopurge.purgeInterval=1"]  # also at each start

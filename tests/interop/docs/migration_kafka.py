@@ -12,13 +12,13 @@ import signal
 import subprocess
 import sys
 
-from harness.scenarios.aged_checker import faults_of
-from harness.scenarios.aged_cluster import AgedCluster
 from harness.clients.java_scripts import apache_kafka
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars
-from harness.servers.kraft import kafka_4_jars
 from harness.page_shell import type_page
 from harness.paths import SUPPORT
+from harness.scenarios.aged_checker import faults_of
+from harness.scenarios.aged_cluster import AgedCluster
+from harness.servers.kraft import kafka_4_jars
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 

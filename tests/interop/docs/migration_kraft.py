@@ -9,8 +9,8 @@ import sys
 
 from harness.clients.java_scripts import apache_kafka
 from harness.kafka_servers import Checks
-from harness.servers.kraft import kafka_4_jars
 from harness.page_shell import type_page
+from harness.servers.kraft import kafka_4_jars
 from harness.zk_servers import SKIPPED
 
 SECONDS = 300

@@ -9,11 +9,11 @@ import sys
 import time
 import types
 
-from harness.scenarios.aged_checker import faults_of
-from harness.servers.aged_processes import aged_processes
 from harness.kafka_servers import Checks
 from harness.kazoo_witness import Witness
 from harness.page_shell import type_page
+from harness.scenarios.aged_checker import faults_of
+from harness.servers.aged_processes import aged_processes
 from harness.zk_servers import SKIPPED, java_command, java_jars, java_logging
 from harness.zk_workload import Workload
 

@@ -10,9 +10,9 @@ import signal
 import sys
 import time
 
-from harness.manifests.dashboard_panels import BOARDS, colour_of, filled, find_panel
 from harness.free_port import free_port
 from harness.kafka_servers import require
+from harness.manifests.dashboard_panels import BOARDS, colour_of, filled, find_panel
 from harness.monitored_cluster import SECONDS, Monitored
 from harness.operator_cluster import run_steps
 from harness.servers.prometheus import Prometheus

@@ -13,9 +13,9 @@ from kazoo.client import KazooClient
 
 from harness.cluster_life import READY_SECONDS
 from harness.kafka_tls import Authority
-from harness.servers.object_stores import Minio
 from harness.operator_cluster import run_steps
 from harness.page_shell import PageShell
+from harness.servers.object_stores import Minio
 from harness.waiting import eventually
 
 BIN, PAGE = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2])

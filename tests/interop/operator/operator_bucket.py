@@ -14,8 +14,8 @@ import tempfile
 
 from harness.cluster_life import READY_SECONDS
 from harness.kafka_tls import Authority
-from harness.servers.object_stores import Minio, MockSts
 from harness.operator_cluster import run_steps
+from harness.servers.object_stores import Minio, MockSts
 from harness.waiting import eventually
 
 BIN, PAGE = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2])

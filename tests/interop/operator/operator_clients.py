@@ -11,8 +11,8 @@ import subprocess
 import sys
 import tempfile
 
-from harness.servers.api_server import DEFINITION, Server
 from harness.paths import ROOT, SUPPORT
+from harness.servers.api_server import DEFINITION, Server
 from harness.unchecked import report_unchecked
 
 PACKAGE = "kubernetes==31.0.0"

@@ -15,8 +15,8 @@ import sys
 import tempfile
 
 from harness.cluster_life import READY_SECONDS
-from harness.scenarios.link_scenario import LinkScenario
 from harness.operator_cluster import run_steps
+from harness.scenarios.link_scenario import LinkScenario
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 

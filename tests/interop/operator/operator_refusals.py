@@ -11,9 +11,9 @@ import subprocess
 import sys
 import tempfile
 
-from harness.servers.api_server import Server
 from harness.cluster_life import READY_SECONDS
 from harness.operator_cluster import SKIPPED, Cluster
+from harness.servers.api_server import Server
 from harness.waiting import eventually
 
 

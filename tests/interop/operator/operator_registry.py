@@ -9,8 +9,8 @@ import sys
 import urllib.error
 import urllib.request
 
-from harness.manifests.argocd import health_of
 from harness.cluster_life import READY_SECONDS
+from harness.manifests.argocd import health_of
 from harness.operator_apart import Installation, output_of
 from harness.operator_cluster import run_steps
 from harness.scenarios.registry_scenario import RegistryScenario

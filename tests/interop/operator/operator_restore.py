@@ -11,8 +11,8 @@ import sys
 
 import yaml
 
-from harness.manifests import velero
 from harness.cluster_life import EXAMPLES, READY_SECONDS
+from harness.manifests import velero
 from harness.operator_cluster import run_steps
 from harness.waiting import eventually
 

@@ -6,11 +6,11 @@ Usage: operator_stop.py BIN API_SERVER
 import pathlib
 import sys
 
-from harness.scenarios import aged_checker
-from harness.scenarios.aged_cluster import AgedCluster
 from harness.manifests.argocd import health_of
 from harness.operator_apart import Installation, output_of
 from harness.operator_cluster import PodWatch
+from harness.scenarios import aged_checker
+from harness.scenarios.aged_cluster import AgedCluster
 from harness.scenarios.team_scenario import wait, wait_reason
 
 CLUSTERS, ENSEMBLES = "kafkaclusters", "coordinatorensembles"

@@ -14,10 +14,10 @@ import yaml
 
 from harness.access_scenario import resource, secret
 from harness.cluster_life import READY_SECONDS
-from harness.scenarios.hand_back import remove_marks, selected_by_uninstall
+from harness.manifests.strimzi_files import import_files
 from harness.operator_cluster import run_steps, type_page
 from harness.sasl_cluster import openssl
-from harness.manifests.strimzi_files import import_files
+from harness.scenarios.hand_back import remove_marks, selected_by_uninstall
 from harness.waiting import eventually
 
 BIN = pathlib.Path(sys.argv[1]).resolve()

@@ -9,8 +9,8 @@ import tempfile
 
 import yaml
 
-from harness.manifests.helm_chart import CHART, run
 from harness.kafka_servers import require
+from harness.manifests.helm_chart import CHART, run
 from harness.paths import ROOT
 
 RULES = CHART / "files" / "alerts.yaml"

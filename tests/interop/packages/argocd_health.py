@@ -4,9 +4,9 @@ statuses that the operator writes during a rollout.
 """
 import yaml
 
+from harness.kafka_servers import require
 from harness.manifests.argocd import SCRIPTS, health_of
 from harness.manifests.helm_chart import CHART
-from harness.kafka_servers import require
 
 READY = "Ready True Serving"
 # The conditions as "type status reason", and the health. The message must be that of the last condition.

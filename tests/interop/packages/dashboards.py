@@ -6,9 +6,9 @@ import json
 import pathlib
 import tempfile
 
+from harness.kafka_servers import require
 from harness.manifests.dashboard_panels import BOARDS, colour_of, filled, find_panel
 from harness.manifests.helm_chart import run
-from harness.kafka_servers import require
 
 CONTROLLER, REPLICAS = "kafka_controller_kafkacontroller_", "kafka_server_replicamanager_"
 ERRORS, RECORDS = "kafka_network_requestmetrics_errors_total", "kafka_server_brokertopicmetrics_messagesin_total"

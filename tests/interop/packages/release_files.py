@@ -14,8 +14,8 @@ import tempfile
 
 import yaml
 
-from harness.manifests.helm_chart import find_helm, run
 from harness.kafka_servers import Checks
+from harness.manifests.helm_chart import find_helm, run
 from harness.paths import ROOT
 
 VERSION = run(ROOT / "scripts/version.sh").stdout.strip()

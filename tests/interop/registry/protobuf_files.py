@@ -8,8 +8,8 @@ import sys
 import tempfile
 
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
-from harness.kafka_servers import Checks
 from harness.clients.protobuf_judge import Judge, Refused
+from harness.kafka_servers import Checks
 
 SYSTEM = pathlib.Path("/usr/include")
 DESCRIPTOR = "google/protobuf/descriptor.proto"

@@ -6,8 +6,8 @@ import random
 import sys
 
 from google.protobuf import descriptor_pb2
-from harness.kafka_servers import Checks
 from harness.clients.protobuf_judge import Judge, Refused
+from harness.kafka_servers import Checks
 
 CAPS = ["prlimit", f"--as={512 << 20}", f"--stack={8 << 20}"]
 CORPUS = pathlib.Path(__file__).resolve().parents[2] / "fuzz/corpus/protobuf_schema"

@@ -14,8 +14,8 @@ import sys
 os.environ["PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION"] = "python"  # the other one is libprotobuf again
 
 from google.protobuf import descriptor_pool, message, message_factory
-from harness.kafka_servers import Checks
 from harness.clients.protobuf_judge import Judge, Refused
+from harness.kafka_servers import Checks
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/registry/protobuf.md"
 SIGNED32, UNSIGNED32 = [1, -1, 2**31 - 1], [1, 2**32 - 1]

@@ -11,10 +11,10 @@ import tempfile
 from harness.cli_runs import BIN, run
 from harness.kafka_servers import Checks
 from harness.kafka_tls import Authority
-from harness.servers.link_sites import site_settings
+from harness.sasl_cluster import client_file, jaas, mechanism_line, sasl_broker
 from harness.servers.plain_cluster import plain_cluster
 from harness.servers.registry_process import Registry, avro_record
-from harness.sasl_cluster import client_file, jaas, mechanism_line, sasl_broker
+from harness.servers.site import site_settings
 from harness.waiting import eventually, holds_within
 
 MECHANISM = "SCRAM-SHA-512"

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from harness.servers.registry_process import Registry, avro_record
-from harness.servers.tiered_site import run_parts
+from harness.servers.rig import run_parts
 
 PROTO = 'syntax = "proto3"; package shop; message Order { string item = 1; }'
 

@@ -16,7 +16,7 @@ import threading
 from harness.kafka_servers import SKIPPED
 from harness.paths import CLIENT_SOURCES, SUPPORT
 from harness.servers.registry_process import Registry, avro_record, writer_among
-from harness.servers.tiered_site import run_parts
+from harness.servers.rig import run_parts
 from harness.waiting import eventually
 
 KILLS = 3

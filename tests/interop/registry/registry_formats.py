@@ -11,8 +11,8 @@ import sys
 
 from harness.paths import CLIENT_SOURCES
 from harness.servers.registry_process import avro_record
+from harness.servers.rig import run_parts
 from harness.servers.schema_tools import SchemaTools, framed, use_serializers
-from harness.servers.tiered_site import run_parts
 from harness.zk_servers import SKIPPED, java_command, java_jars
 
 COUNT = 500

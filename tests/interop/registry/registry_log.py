@@ -15,9 +15,11 @@ import time
 
 from harness.servers.backup_site import backed_up, restore_target
 from harness.servers.kraft import kafka_4_jars
-from harness.servers.link_sites import COMPACTED, Link, kraft_site
+from harness.servers.link_sites import Link
 from harness.servers.registry_process import Registry, avro_record, writer_among
-from harness.servers.tiered_site import Directory, run_parts
+from harness.servers.rig import run_parts
+from harness.servers.site import COMPACTED, kraft_site
+from harness.servers.tiered_site import Directory
 from harness.waiting import eventually
 
 PLACE = "_schemas-0"

@@ -10,7 +10,8 @@ import urllib.request
 
 from harness.kafka_tls import Authority
 from harness.servers.registry_process import PLAIN, SECONDS, Registry
-from harness.servers.tiered_site import run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import wait
 
 NEW_SCHEMA = "POST /subjects/a/versions", {"schema": '"int"'}
 

@@ -15,8 +15,8 @@ import threading
 
 from harness.kafka_tls import Authority
 from harness.servers.registry_process import avro_record
+from harness.servers.rig import run_parts
 from harness.servers.schema_tools import SchemaTools, framed
-from harness.servers.tiered_site import run_parts
 
 KAFKA, CONFLUENT = "org.apache.kafka.common.serialization.", "io.confluent.kafka."
 ORDER = avro_record("shop.Order", {"name": "n", "type": "int"})

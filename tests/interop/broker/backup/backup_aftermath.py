@@ -6,10 +6,11 @@ Usage: backup_aftermath.py BIN [PART...]
 import concurrent.futures
 import sys
 
-from harness.servers.aged_processes import flip
 from harness.clients.aged_router import Router
+from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
-from harness.servers.tiered_site import KEYS, TIERED, Directory, remote_segments, run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import KEYS, TIERED, Directory, remote_segments, wait
 
 
 def with_tiered_topic(rig):

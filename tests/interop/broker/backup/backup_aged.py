@@ -16,21 +16,21 @@ import tempfile
 import time
 import traceback
 
-from harness.scenarios.aged_checker import check
 from harness.clients.aged_clients import Producer
+from harness.clients.aged_router import ANY, Fault
+from harness.clients.link_readers import Program, compiled, java_readers
+from harness.clients.surviving_clients import ACCOUNTS, PARTITIONS, SECONDS, JavaProducer, RdkafkaProducer, SteadyTeller, Teller, librdkafka
+from harness.free_port import free_port
+from harness.kafka_servers import Checks, kafka_logging
+from harness.paths import SUPPORT
+from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_cluster import AgedCluster
 from harness.scenarios.aged_ledger import place_of
 from harness.servers.aged_processes import Processes
-from harness.clients.aged_router import ANY, Fault
 from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, SERVING, Backups
-from harness.free_port import free_port
-from harness.kafka_servers import Checks, kafka_logging
 from harness.servers.kraft import KAFKA_4_VERSION
-from harness.clients.link_readers import Program, compiled, java_readers
-from harness.servers.link_sites import SMALL_JVM, Site
 from harness.servers.object_stores import Minio
-from harness.paths import SUPPORT
-from harness.clients.surviving_clients import ACCOUNTS, PARTITIONS, SECONDS, JavaProducer, RdkafkaProducer, SteadyTeller, Teller, librdkafka
+from harness.servers.site import SMALL_JVM, Site
 from harness.servers.tiered_site import TIERING, local_segments, wait
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars

@@ -8,7 +8,8 @@ import sys
 
 from harness.clients.aged_clients import offsets_request
 from harness.servers.backup_site import EPOCH_DISTANCE, backed_up, restore_target
-from harness.servers.tiered_site import SMALL_SEGMENTS, Directory, run_parts
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import SMALL_SEGMENTS, Directory
 
 INVALID_PRODUCER_EPOCH = 47
 

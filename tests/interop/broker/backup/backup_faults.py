@@ -13,15 +13,17 @@ import sys
 import time
 
 from harness.clients.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
-from harness.servers.aged_processes import flip
 from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
-from harness.servers.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
 from harness.clients.kafka_asker import crc32c
 from harness.kafka_tls import add_listeners
-from harness.servers.link_sites import EARLIEST, TOPIC, Link
-from harness.servers.object_stores import Minio
 from harness.sasl_cluster import client_file, jaas
-from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, run_parts, wait
+from harness.servers.aged_processes import flip
+from harness.servers.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
+from harness.servers.link_sites import Link
+from harness.servers.object_stores import Minio
+from harness.servers.rig import run_parts
+from harness.servers.site import EARLIEST, TOPIC
+from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, wait
 from harness.waiting import eventually, holds_within
 
 WINDOW_SECONDS = 2

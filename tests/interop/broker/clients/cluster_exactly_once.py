@@ -19,8 +19,8 @@ from harness.free_port import free_port
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_messages import Caller, values_of
 from harness.kafka_servers import Checks, kafka_logging, require
-from harness.servers.kraft import KAFKA_4_VERSION
 from harness.paths import CLIENT_SOURCES
+from harness.servers.kraft import KAFKA_4_VERSION
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
 

@@ -8,9 +8,9 @@ import re
 import subprocess
 import sys
 
-from harness.ensemble import Ensemble
 from harness.clients.java_background import PATIENCE_SECONDS, TOOLS, Background
 from harness.clients.java_commands import CONFIGS, Java
+from harness.ensemble import Ensemble
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks
 from harness.waiting import holds_within

@@ -13,8 +13,10 @@ import threading
 
 from harness.clients.aged_router import CONTROLLER
 from harness.faults.kafka_proxy import KafkaProxy, each_partition, framed
-from harness.servers.link_sites import LINK_FEATURE, kraft_site, millrace_site, run_parts, split_batches
 from harness.sasl_cluster import run
+from harness.servers.link_sites import LINK_FEATURE
+from harness.servers.rig import run_parts
+from harness.servers.site import kraft_site, millrace_site, split_batches
 
 MEBIBYTE = 1 << 20
 MEMORY_LIMIT_MIB = 200
@@ -130,7 +132,7 @@ def hanging_source(rig):
 
 
 def replaced_source(rig):
-    copy, other = Copy(rig, "replaced"), rig.new_site()
+    copy, other = Copy(rig, "replaced"), rig.new_site().start()
     other.create("replaced")
     for value in "wxyz":
         other.write(copy.place, value)
@@ -229,7 +231,7 @@ def main(binaries, kind, *chosen):
     def make_source(stack, folder, jars):
         return kraft_site(stack, jars, folder) if jars else millrace_site(stack, binaries, folder)
 
-    return run_parts("link_bad_sources", PARTS, binaries, kind, chosen, make_source)
+    return run_parts("link_bad_sources", PARTS, binaries, chosen, make_source, kind)
 
 
 if __name__ == "__main__":

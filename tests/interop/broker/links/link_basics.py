@@ -14,7 +14,8 @@ import tempfile
 from kazoo.client import KazooClient
 
 from harness.kafka_servers import Checks
-from harness.servers.link_sites import COMPACTED, EPOCH_DISTANCE, LINK_FEATURE, Link, millrace_site
+from harness.servers.link_sites import EPOCH_DISTANCE, LINK_FEATURE, Link
+from harness.servers.site import COMPACTED, millrace_site
 
 checks = Checks("link_basics")
 ORDERS = "orders-0"

@@ -17,10 +17,11 @@ import threading
 import traceback
 
 from harness.clients.aged_router import PATIENCE_SECONDS, Fault
+from harness.clients.link_readers import Program, compiled, go_reader, java_readers, rdkafka_reader
 from harness.kafka_servers import Checks, kafka_logging, require, shorten
 from harness.servers.kraft import KAFKA_4_VERSION, kafka_4_jars
-from harness.clients.link_readers import Program, compiled, go_reader, java_readers, rdkafka_reader
-from harness.servers.link_sites import SMALL_JVM, Link, Site, kraft_site, millrace_site
+from harness.servers.link_sites import Link
+from harness.servers.site import SMALL_JVM, Site, kraft_site, millrace_site
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command, java_jars
 

@@ -13,9 +13,11 @@ from harness.clients.aged_router import ANY, CONTROLLER
 from harness.kafka_messages import values_of
 from harness.kafka_servers import require
 from harness.kafka_tls import Authority, add_listeners
-from harness.servers.kdc import REALM, key_distribution_center
-from harness.servers.link_sites import TOPIC, Link, kraft_site, millrace_site, run_parts
 from harness.sasl_cluster import PACKAGE, Provider, client_file, jaas, mechanism_line, run
+from harness.servers.kdc import REALM, key_distribution_center
+from harness.servers.link_sites import Link
+from harness.servers.rig import run_parts
+from harness.servers.site import TOPIC, kraft_site, millrace_site
 
 PASSWORD = "pass-of-the-source"
 GROUP, CLUSTER = 3, 4
@@ -102,7 +104,7 @@ def check_secrets_hidden(rig, links, secrets):
 
 def logins(rig):
     source = rig.source
-    target = rig.new_site([*TARGET, f"millrace.link.keytab.dir={source.keys}"])
+    target = rig.new_site(settings=[*TARGET, f"millrace.link.keytab.dir={source.keys}"]).start()
     for mechanism in "SCRAM-SHA-256", "SCRAM-SHA-512":
         add_scram_user(rig.binaries, source, "link", mechanism)
     oauth = [f"sasl.oauthbearer.token.endpoint.url={source.provider.url}/token",
@@ -125,7 +127,7 @@ def logins(rig):
 
 
 def wrong_credentials(rig):
-    source, link = rig.source, rig.new_link(target=rig.new_site(TARGET))
+    source, link = rig.source, rig.new_link(target=rig.new_site(settings=TARGET).start())
     place = source.create("guarded")
     source.write(place, "a")
 
@@ -187,7 +189,7 @@ def quotas(site):
 
 def least_rights(rig):
     """The rights that docs/operations/second-site.md lists are enough, and the loss of one is in the status."""
-    source, link = rig.source, rig.new_link(target=rig.new_site(TARGET))
+    source, link = rig.source, rig.new_link(target=rig.new_site(settings=TARGET).start())
     place = source.create("rights")
     reading, configs = (acl("limited", operation, TOPIC, "rights") for operation in (READ, DESCRIBE_CONFIGS))
     grant(source, reading, configs, acl("limited", DESCRIBE, GROUP, "rights"))
@@ -214,7 +216,7 @@ def least_rights(rig):
 
 
 def acls_and_quotas(rig):
-    source, link = rig.source, rig.new_link(target=rig.new_site(TARGET))
+    source, link = rig.source, rig.new_link(target=rig.new_site(settings=TARGET).start())
     target, place = link.target, source.create("ledger")
     listing = [acl("auditor", DESCRIBE), acl("auditor", DESCRIBE_CONFIGS)]
     ann, bob, both = (acl(user, WRITE, TOPIC, "ledger") for user in ("ann", "bob", "both"))
@@ -247,7 +249,7 @@ def acls_and_quotas(rig):
 
 def fencing_by_acls(rig):
     """As docs/migration/from-kraft.md advises: the producers lose their right at the source while the promotion waits."""
-    source, link = rig.source, rig.new_link(target=rig.new_site(TARGET))
+    source, link = rig.source, rig.new_link(target=rig.new_site(settings=TARGET).start())
     place, writing = source.create("fenced"), acl("ann", WRITE, TOPIC, "fenced")
     grant(source, writing)
     link.create("fenced", "--acls")
@@ -263,10 +265,10 @@ def fencing_by_acls(rig):
 
 
 def right_to_link(rig):
-    ports = {}
-    target = rig.new_site([*TARGET, "sasl.enabled.mechanisms=PLAIN",
-                           mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_ann=PASSWORD))],
-                          lambda broker: ports.update(add_listeners(broker, SECURE="SASL_PLAINTEXT")))
+    target = rig.new_site(settings=[*TARGET, "sasl.enabled.mechanisms=PLAIN",
+                                    mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_ann=PASSWORD))])
+    ports = add_listeners(target.brokers[0], SECURE="SASL_PLAINTEXT")
+    target.start()
     link = Link(rig.binaries, "old", rig.source, target, f"127.0.0.1:{ports['SECURE']}",
                 ["--command-config", client_file(rig.folder, "ann", "PLAIN", username="ann", password=PASSWORD)])
     rig.source.create("allowed")
@@ -289,8 +291,8 @@ def right_to_link(rig):
 def main(binaries, kind, *chosen):
     require("krb5kdc", "openssl")
     parts = [logins, wrong_credentials, least_rights, acls_and_quotas, fencing_by_acls, right_to_link]
-    return run_parts("link_security", parts, binaries, kind, chosen,
-                     lambda stack, folder, jars: make_secure_source(stack, binaries, folder, jars))
+    return run_parts("link_security", parts, binaries, chosen,
+                     lambda stack, folder, jars: make_secure_source(stack, binaries, folder, jars), kind)
 
 
 if __name__ == "__main__":

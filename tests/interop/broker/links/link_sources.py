@@ -11,14 +11,16 @@ import sys
 import time
 
 from harness.clients.aged_clients import ClassicMember, Producer
-from harness.scenarios.aged_ledger import Ledger
 from harness.clients.aged_router import CONTROL, CONTROLLER
-from harness.kafka_messages import errors_of, values_of
-from harness.faults.kafka_proxy import KafkaProxy, each_partition
-from harness.kafka_servers import WITH_FEATURES, require
-from harness.servers.kraft import kafka_4_jars
 from harness.clients.link_readers import compiled, java_readers, kcat_reader
-from harness.servers.link_sites import COMPACTED, EARLIEST, EPOCH_DISTANCE, POLICY_VIOLATION, header_of, kraft_site, millrace_site, run_parts
+from harness.faults.kafka_proxy import KafkaProxy, each_partition
+from harness.kafka_messages import errors_of, values_of
+from harness.kafka_servers import WITH_FEATURES, require
+from harness.scenarios.aged_ledger import Ledger
+from harness.servers.kraft import kafka_4_jars
+from harness.servers.link_sites import EPOCH_DISTANCE
+from harness.servers.rig import run_parts
+from harness.servers.site import COMPACTED, EARLIEST, POLICY_VIOLATION, header_of, kraft_site, millrace_site
 from harness.waiting import holds_within
 
 FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 74, 75
@@ -261,7 +263,7 @@ def growth(rig):
 
 def settings(rig):
     source = rig.source
-    link = rig.new_link(target=rig.new_site(["log.retention.ms=604800000"]))
+    link = rig.new_link(target=rig.new_site(settings=["log.retention.ms=604800000"]).start())
     place = fill(source, "tuned", "a", settings={"max.message.bytes": "300", "min.insync.replicas": "1", "compression.type": "producer",
                                                  "leader.replication.throttled.replicas": "*"})
     link.create("tuned")
@@ -321,7 +323,7 @@ def check_tail_is_set_aside(rig, link, place, text):
 
 
 def too_few_replicas(rig):
-    source, link = rig.source, rig.new_link(target=rig.new_site(count=3))
+    source, link = rig.source, rig.new_link(target=rig.new_site(count=3).start())
     place = fill(source, "replicated", "a")
     link.create("replicated", "--replication-factor", "3")
     link.await_copy(place)
@@ -341,7 +343,7 @@ def too_few_replicas(rig):
 
 def reversal(rig):
     """The first site has gone on after the failover, and has an open transaction. Both sites are Millrace."""
-    first = rig.new_site()
+    first = rig.new_site().start()
     there = rig.new_link("there", source=first)
     second, back = there.target, rig.new_link("back", there.target, first)
     plain, compacted = fill(first, "plain", "copied"), first.create("compacted", settings=COMPACTED)
@@ -446,7 +448,7 @@ def restored_source(rig):
 
 def running_consumers(rig):
     """Consumers have read offsets 0 to 29. Then the target answers at the source's address, with a whole copy or with one up to 25."""
-    source, link, proxy = rig.source, rig.new_link(target=rig.new_site(WITH_FEATURES)), proxy_for(rig)
+    source, link, proxy = rig.source, rig.new_link(target=rig.new_site(settings=WITH_FEATURES).start()), proxy_for(rig)
     target, whole, short = link.target, source.create("moving-whole"), source.create("moving-short")
     classes = compiled(kafka_4_jars(), rig.folder, "LinkReaders")
     restart(source)
@@ -501,7 +503,7 @@ def main(binaries, kind, *chosen):
         return kraft_site(stack, jars, folder) if jars else millrace_site(stack, binaries, folder)
 
     require("kcat")
-    return run_parts("link_sources", PARTS + PARTS_FOR_KAFKA * (kind == "kafka"), binaries, kind, chosen, make_source)
+    return run_parts("link_sources", PARTS + PARTS_FOR_KAFKA * (kind == "kafka"), binaries, chosen, make_source, kind)
 
 
 if __name__ == "__main__":

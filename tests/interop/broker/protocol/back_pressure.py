@@ -21,12 +21,12 @@ import time
 import urllib.parse
 
 from harness import bare_machine, zk_client
-from harness.servers.console_process import Console
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_tls import Authority, add_listeners
 from harness.paths import ROOT
 from harness.sasl_cluster import jaas, mechanism_line
+from harness.servers.console_process import Console
 from harness.waiting import eventually, holds_within
 from harness.zk_client import framed
 from harness.zk_servers import Server

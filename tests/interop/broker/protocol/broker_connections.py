@@ -12,8 +12,8 @@ import struct
 import sys
 import time
 
-from harness.free_port import free_port
 from harness.clients.kafka_asker import Asker, batch
+from harness.free_port import free_port
 from harness.kafka_servers import Checks, pair
 from harness.kafka_wire import API_VERSIONS, SECONDS, Wire, array, fetch, is_served, produce, text
 from harness.waiting import holds_within

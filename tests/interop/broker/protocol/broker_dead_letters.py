@@ -14,8 +14,8 @@ import tempfile
 from harness.java_tools import CLASSES_OF_KAFKA_4
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import WITH_FEATURES, Checks
-from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.secure_cluster import SecureCluster
+from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.servers.tiered_site import TIERING, Directory
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command

@@ -1,18 +1,18 @@
 #!/usr/bin/env python3
-"""Sends the streams of harness/scenarios/kafka4_streams.py to a broker, and compares its responses with those of Kafka 4.4 in tests/golden/kafka4.
+"""Sends the streams of kafka4_streams.py to a broker, and compares its responses with those of Kafka 4.4 in tests/golden/kafka4.
 
 Usage: broker_kafka4.py BIN_DIRECTORY [kafka|record]. With `kafka` the streams also go to Kafka itself, which must still respond as
 recorded; `record` writes its responses instead. Both exit with status 77 (skipped) without Kafka.
 """
 import sys
 
-from harness.scenarios.kafka4_streams import STREAMS
+from harness.clients.transcript import Transcript
 from harness.kafka_messages import values_of
 from harness.kafka_servers import WITH_FEATURES, Checks
-from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.paths import ROOT
+from harness.scenarios.kafka4_streams import STREAMS
+from harness.servers.kraft import kafka_4_jars, kraft_broker
 from harness.servers.plain_cluster import call, plain_cluster
-from harness.clients.transcript import Transcript
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED
 

@@ -14,8 +14,8 @@ from harness.clients.kafka_asker import batch
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import WITH_FEATURES, Checks, pair
-from harness.servers.kraft import kafka_4_jars
 from harness.paths import SUPPORT
+from harness.servers.kraft import kafka_4_jars
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command
 

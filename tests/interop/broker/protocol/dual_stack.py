@@ -14,8 +14,8 @@ import tempfile
 from harness import bare_machine, zk_client
 from harness.cli_runs import BIN, run
 from harness.ensemble import Ensemble
-from harness.free_port import free_port
 from harness.faults.host_names import HostNames
+from harness.free_port import free_port
 from harness.kafka_servers import Broker, Checks
 from harness.kafka_wire import Wire, array, is_served, text
 from harness.waiting import eventually, holds_within

@@ -15,10 +15,10 @@ import sys
 import tempfile
 import time
 
+from harness.clients.protocol_clients import GROUP, Client, GroupMember, ShareConsumer, TransactionalProducer, double_owners
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Checks, require
-from harness.clients.protocol_clients import GROUP, Client, GroupMember, ShareConsumer, TransactionalProducer, double_owners
 from harness.waiting import eventually, holds_within
 
 SECONDS = 90

@@ -15,8 +15,8 @@ import tempfile
 
 from harness import acl_matrix
 from harness.acl_matrix import DENY, acl, until_served
-from harness.java_tools import JavaTools
 from harness.clients.kafka_asker import batch
+from harness.java_tools import JavaTools
 from harness.kafka_messages import Caller, errors_of, values_of
 from harness.kafka_servers import Broker, Checks, JavaBroker, kafka_jars, kafka_logging
 from harness.waiting import eventually, holds_within

@@ -7,12 +7,12 @@ import re
 import sys
 import time
 
-from harness.faults import thin_disk
 from harness.clients.kafka_asker import batch
+from harness.faults import thin_disk
+from harness.faults.small_disk import SmallDisk
 from harness.kafka_messages import errors_of, values_of
 from harness.kafka_servers import Checks
 from harness.servers.plain_cluster import assigned_topic, call, partitions_of, plain_cluster
-from harness.faults.small_disk import SmallDisk
 from harness.waiting import holds_within
 
 COORDINATOR_NOT_AVAILABLE = 15

@@ -5,7 +5,8 @@ Usage: tier_basics.py BIN
 """
 import sys
 
-from harness.servers.tiered_site import SWITCHED_OFF, TIERED, remote_segments, run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import SWITCHED_OFF, TIERED, remote_segments, wait
 
 
 def there_and_back(rig):

@@ -12,14 +12,14 @@ import time
 
 from harness.clients.aged_clients import triples
 from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
+from harness.clients.link_readers import compiled
 from harness.java_tools import CLASSES_OF_KAFKA_4, JavaTools
 from harness.kafka_servers import kafka_logging
 from harness.servers.kraft import kafka_4_jars
-from harness.clients.link_readers import compiled
-from harness.servers.link_sites import SMALL_JVM
 from harness.servers.object_stores import Garage, Minio
-from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments, run_parts,
-                                 wait)
+from harness.servers.rig import run_parts
+from harness.servers.site import SMALL_JVM
+from harness.servers.tiered_site import EARLIEST_LOCAL, KEYS, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments, wait
 from harness.zk_servers import SKIPPED, java_command
 
 FEATURES = ["millrace.new.cluster.features=true", "share.coordinator.state.topic.num.partitions=1"]

@@ -8,13 +8,14 @@ import shutil
 import subprocess
 import sys
 
+from harness.clients.aged_router import decode_batches
 from harness.scenarios.aged_ledger import split
 from harness.servers.aged_processes import flip
-from harness.clients.aged_router import decode_batches
-from harness.servers.link_sites import EARLIEST
 from harness.servers.object_stores import Minio
+from harness.servers.rig import run_parts
+from harness.servers.site import EARLIEST
 from harness.servers.tiered_site import (EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, Directory, local_segments,
-                                 remote_segments, run_parts, wait)
+                                         remote_segments, wait)
 from harness.waiting import holds_within
 
 CORRUPT_MESSAGE, STORAGE_ERROR = 2, 56

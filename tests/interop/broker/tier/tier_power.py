@@ -19,7 +19,8 @@ from harness.faults.journals import USE_JOURNAL
 from harness.kafka_cluster import PROGRESS_SECONDS
 from harness.kafka_servers import RecordLoad
 from harness.paths import HARNESS
-from harness.servers.tiered_site import SWITCHED_OFF, TIERED, Directory, local_segments, remote_segments, run_parts, wait
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import SWITCHED_OFF, TIERED, Directory, local_segments, remote_segments, wait
 from harness.waiting import eventually
 
 PARTITIONS = 3

@@ -7,9 +7,11 @@ import shutil
 import sys
 
 from harness.scenarios.aged_ledger import split
-from harness.servers.link_sites import EARLIEST, Link
-from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments,
-                                 run_parts, wait)
+from harness.servers.link_sites import Link
+from harness.servers.rig import run_parts
+from harness.servers.site import EARLIEST
+from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments,
+                                         remote_segments, wait)
 
 
 def hold(site, *words):
