@@ -63,6 +63,9 @@ class Walk:
         self.page.shows(*wanted)
         self.page.review(self.checks, name, self.pictures)
 
+    def events(self):
+        self.visit("events", "#/events", "broker 0 are missing, because it runs Apache Kafka" if self.cluster.java else "rebalance")
+
     def run_preview(self, route, **fields):
         subprocess.run(["bash", "-c", self.console.post(route, **fields)["command"]], check=True, timeout=30, stdout=subprocess.DEVNULL,
                        env={"PATH": f"{self.cluster.binaries}:{os.environ['PATH']}"})
@@ -194,6 +197,7 @@ def main():
         cluster = stack.enter_context(Cluster(options.binaries.resolve(), folder, settings, java, jars, count=1))
         cluster.start()
         walk = Walk(cluster, stack, options.pictures)
+        walk.events()
         for step in walk.security, walk.transactions, walk.delete_groups, walk.group_records, walk.delete_topics, walk.missing_rights:
             step()
         return walk.checks.exit_code()
