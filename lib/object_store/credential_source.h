@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "lib/http/connection_pool.h"
 #include "lib/object_store/configuration.h"
-#include "lib/object_store/connection_pool.h"
 
 namespace millrace::object_store {
 

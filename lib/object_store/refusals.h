@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/object_store/answer_parser.h"
+#include "lib/http/http_response_parser.h"
 #include "lib/object_store/documents.h"
 
 namespace millrace::object_store {

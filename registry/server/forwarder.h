@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "lib/http/connection_pool.h"
 #include "lib/http/http.h"
 #include "lib/jobs/signal.h"
-#include "lib/object_store/connection_pool.h"
 #include "registry/api/reply.h"
 
 namespace millrace::registry {

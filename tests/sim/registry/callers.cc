@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "lib/http/connection_pool.h"
 #include "lib/jobs/signal.h"
-#include "lib/object_store/connection_pool.h"
 #include "registry/api/call.h"
 
 namespace millrace::sim::schemas {

@@ -1,4 +1,4 @@
-#include "lib/object_store/answer_parser.h"
+#include "lib/http/http_response_parser.h"
 
 #include "lib/object_store/refusals.h"
 #include "tests/unit/lib/object_store/store_rigs.h"

@@ -1,4 +1,4 @@
-#include "lib/object_store/answer_parser.h"
+#include "lib/http/http_response_parser.h"
 
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>

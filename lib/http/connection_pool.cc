@@ -1,4 +1,4 @@
-#include "lib/object_store/connection_pool.h"
+#include "lib/http/connection_pool.h"
 
 #include <fmt/format.h>
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/object_store/answer_parser.h"
+#include "lib/http/http_response_parser.h"
 #include "lib/runtime/life.h"
 #include "lib/runtime/loop.h"
 #include "lib/runtime/network.h"
