@@ -36,6 +36,8 @@ std::string_view name_of(Errc code) {
             return "sealed";
         case Errc::shutting_down:
             return "shutting_down";
+        case Errc::overloaded:
+            return "overloaded";
         case Errc::would_block:
             return "would_block";
     }

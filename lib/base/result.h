@@ -25,6 +25,7 @@ enum class Errc {
     unsupported,       // well formed, and not offered here
     conflict,          // the state has changed since it was read
     busy,              // a bounded queue or pool is full, or a lock is held
+    overloaded,        // a server asks for a pause, which says nothing about the request
     shutting_down,     // the process refuses new work
     sealed,            // an isolated check may not open the file or the URL
     would_block,       // the call would have to wait for a disk, and its caller must not

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
@@ -9,8 +10,7 @@ namespace millrace::zk {
 namespace {
 
 // Between two rounds over the list of servers, doubled each round.
-constexpr Duration kPauseMin = 100ms;
-constexpr Duration kPauseMax = 2s;
+constexpr Backoff kRoundPauses{100ms, 2s};
 constexpr Duration kConnectTimeoutMin = 500ms;
 constexpr std::size_t kRequestHeaderBytes = 8;  // servers count xid and type, not the length
 constexpr std::size_t kMaxBufferMin = 1024;     // no server has a lower jute.maxbuffer
@@ -210,11 +210,7 @@ void ClientDriver::on_connection_end(std::string_view why) {
     log_debug("zookeeper client", "connection {} ended: {}", x_failures, why);
     Duration pause{};
     if (x_failures > 1 && x_next_server % servers == 0) {
-        pause =
-            std::min(kPauseMax, kPauseMin * (std::int64_t{1} << std::min<std::size_t>(rounds, 8)));
-        // Clients that lost the same server do not all come back in the same moment.
-        const auto half = static_cast<std::uint64_t>(pause.count() / 2);
-        pause = Duration(static_cast<Duration::rep>(half + x_loop.random().below(half)));
+        pause = with_jitter(kRoundPauses.pause_after(rounds + 1), x_loop.random());
     }
     x_connect_timer = x_loop.run_after(pause, [self = weak_from_this()] {
         if (const auto driver = self.lock()) {
