@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "lib/base/enum_names.h"
+
 namespace millrace::kafka {
 
 // The first four need only the bucket.
@@ -17,13 +19,23 @@ enum class BackupAction : std::int8_t {
     resume,   // goes on with the backup after another cluster has written to it
 };
 
-namespace restore_state {
-inline constexpr std::string_view kChecking = "checking";  // nothing has been changed yet
-inline constexpr std::string_view kCopying = "copying";
-inline constexpr std::string_view kOpening = "opening";
-inline constexpr std::string_view kUnconfirmed = "unconfirmed";  // the cluster serves clients
-inline constexpr std::string_view kDone = "done";
-inline constexpr std::string_view kFailed = "failed";
-}  // namespace restore_state
+enum class RestoreState : std::int8_t {
+    unknown,
+    checking,  // nothing has been changed yet
+    copying,
+    opening,
+    unconfirmed,  // the cluster serves clients
+    done,
+    failed,
+};
+inline constexpr std::string_view kRestoreStateNames[] = {
+    "unknown", "checking", "copying", "opening", "unconfirmed", "done", "failed"};
+
+constexpr std::string_view name_of(RestoreState value) {
+    return kRestoreStateNames[static_cast<std::size_t>(value)];
+}
+constexpr RestoreState restore_state_of(std::string_view word) {
+    return enum_named<RestoreState>(kRestoreStateNames, word);
+}
 
 }  // namespace millrace::kafka

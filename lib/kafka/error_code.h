@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "lib/base/result.h"
+
 namespace millrace::kafka {
 
 enum class ErrorCode : std::int16_t {
@@ -160,5 +162,15 @@ std::string_view message_of(ErrorCode code);
 
 // True when the same request may succeed later, perhaps after a look at fresh metadata.
 bool is_retriable(ErrorCode code);
+
+// An Error that keeps the code with which a broker has answered. A refused login keeps none,
+// because callers would take it for a refusal of their request.
+inline Error peer_error(Errc kind, ErrorCode code, std::string message) {
+    return {.code = kind, .message = std::move(message), .peer_code = to_wire(code)};
+}
+// The code that peer_error has kept, or none.
+inline ErrorCode peer_code_of(const Error& error) {
+    return error_from_wire(static_cast<std::int16_t>(error.peer_code));
+}
 
 }  // namespace millrace::kafka

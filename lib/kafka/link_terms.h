@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "lib/base/enum_names.h"
+
 namespace millrace::kafka {
 
 enum class LinkAction : std::int8_t { create, update, pause, resume, promote, failover, remove };
@@ -18,16 +20,30 @@ enum class LinkRemedy : std::int8_t {
 };
 
 // The states of a link and of its topics.
-namespace link_state {
-inline constexpr std::string_view kMirroring = "mirroring";
-inline constexpr std::string_view kPaused = "paused";
-inline constexpr std::string_view kStopped = "stopped";  // at least one partition is
-inline constexpr std::string_view kPromoting = "promoting";
-inline constexpr std::string_view kFailingOver = "failing-over";
+enum class LinkState : std::int8_t {
+    unknown,
+    mirroring,
+    paused,
+    stopped,  // at least one partition is
+    promoting,
+    failing_over,
+    promoted,
+    failed_over,
+};
+inline constexpr std::string_view kLinkStateNames[] = {"unknown",  "mirroring",  "paused",
+                                                       "stopped",  "promoting",  "failing-over",
+                                                       "promoted", "failed-over"};
+
+constexpr std::string_view name_of(LinkState value) {
+    return kLinkStateNames[static_cast<std::size_t>(value)];
+}
+constexpr LinkState link_state_of(std::string_view word) {
+    return enum_named<LinkState>(kLinkStateNames, word);
+}
 // Every running broker accepts writes in these two states.
-inline constexpr std::string_view kPromoted = "promoted";
-inline constexpr std::string_view kFailedOver = "failed-over";
-}  // namespace link_state
+constexpr bool is_cut_over(LinkState state) {
+    return state == LinkState::promoted || state == LinkState::failed_over;
+}
 
 // The settings of a link, besides those of Kafka's clients for TLS and SASL.
 namespace link_setting {

@@ -210,8 +210,9 @@ void Client::take_versions(RawAnswer answer) {
         return;
     }
     if (const ErrorCode code = error_from_wire(versions->error_code); code != ErrorCode::none) {
-        lose({Errc::connection_lost,
-              fmt::format("{} refused ApiVersions: {}", x_endpoint.to_string(), name_of(code))});
+        lose(peer_error(
+            Errc::connection_lost, code,
+            fmt::format("{} refused ApiVersions: {}", x_endpoint.to_string(), name_of(code))));
         return;
     }
     for (const auto& api : versions->api_keys) {
@@ -336,8 +337,8 @@ void Client::check_cluster() {
         if (!answer && x_state == State::idle) {
             return;
         }
-        const auto response = answer ? MetadataResponse::decode(answer->body, answer->version)
-                                     : fail(answer.error());
+        const auto response =
+            answer ? MetadataResponse::decode(answer->body, answer->version) : fail(answer.error());
         if (!response) {
             lose(response.error());
         } else if (response->cluster_id != x_options.cluster_id) {

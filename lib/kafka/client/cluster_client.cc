@@ -16,17 +16,18 @@ constexpr std::int16_t kFindOne = 3;
 constexpr VersionRange kWithoutCreation{4, kDefaultMaxVersion<MetadataRequest>};
 
 // Why no broker is known for a target although the metadata is fresh.
-std::string describe_missing(const ClusterView& view, const Target& target) {
+Error describe_missing(const ClusterView& view, const Target& target) {
     if (const auto* const broker = std::get_if<BrokerId>(&target)) {
-        return fmt::format("broker {} is not in the cluster", broker->value());
+        return {Errc::not_found, fmt::format("broker {} is not in the cluster", broker->value())};
     }
     if (const auto* const of = std::get_if<LeaderOf>(&target)) {
         const ClusterView::Topic* const topic = view.topic(of->partition.topic);
         const bool named = topic != nullptr && topic->error != ErrorCode::none;
-        return fmt::format("no leader for {}{}{}", of->partition.to_string(), named ? ": " : "",
-                           named ? name_of(topic->error) : "");
+        return peer_error(Errc::not_found, named ? topic->error : ErrorCode::none,
+                          fmt::format("no leader for {}{}{}", of->partition.to_string(),
+                                      named ? ": " : "", named ? name_of(topic->error) : ""));
     }
-    return "the cluster has no controller";
+    return {Errc::not_found, "the cluster has no controller"};
 }
 
 }  // namespace
@@ -52,7 +53,7 @@ void ClusterClient::start(std::unique_ptr<Call> created, Target target) {
     CallPtr call = std::move(created);
     call->target = std::move(target);
     call->deadline = x_loop.now() + x_options.call_timeout;
-    call->delay = x_options.retry_delay_least;
+    call->backoff = {x_options.retry_delay_least, x_options.retry_delay_most};
     x_loop.post([this, alive = std::weak_ptr(x_alive), call = std::move(call)] {
         if (!alive.expired()) {
             run(call);
@@ -101,7 +102,7 @@ void ClusterClient::take_answer(const CallPtr& call, Client& from, Result<RawAns
         if (std::holds_alternative<AnyBroker>(call->target)) {
             check_informed(from);
         }
-        retry(call, {Errc::timed_out, std::string(name_of(code))});
+        retry(call, peer_error(Errc::timed_out, code, std::string(name_of(code))));
     }
 }
 
@@ -118,17 +119,14 @@ void ClusterClient::retry(const CallPtr& call, const Error& why) {
         call->give_up(why);
         return;
     }
-    const Instant now = x_loop.now();
-    if (now + call->delay > call->deadline) {
-        call->give_up(
-            {Errc::timed_out, fmt::format("gave up after {} ms: {}",
-                                          to_millis(x_options.call_timeout), why.message)});
+    const Duration pause = call->backoff.failed();
+    if (x_loop.now() + pause > call->deadline) {
+        call->give_up(peer_error(Errc::timed_out, peer_code_of(why),
+                                 fmt::format("gave up after {} ms: {}",
+                                             to_millis(x_options.call_timeout), why.message)));
         return;
     }
-    // Half of the delay is drawn, so that clients that failed together do not return together.
-    const auto half = static_cast<std::uint64_t>(call->delay.count() / 2 + 1);
-    const Duration delay = call->delay / 2 + Duration(x_loop.random().below(half));
-    call->delay = std::min(call->delay * 2, x_options.retry_delay_most);
+    const Duration delay = with_jitter(pause, x_loop.random());
     x_loop.run_after(delay, [this, alive = std::weak_ptr(x_alive), call] {
         if (!alive.expired()) {
             run(call);
@@ -189,7 +187,7 @@ void ClusterClient::ask_metadata(const CallPtr& call, Client& any) {
         if (Client* const client = resolve(call->target)) {
             try_on(call, *client);
         } else {
-            retry(call, {Errc::not_found, describe_missing(x_view, call->target)});
+            retry(call, describe_missing(x_view, call->target));
         }
     };
     any.send<MetadataRequest>(std::move(request), kWithoutCreation, take);
@@ -266,12 +264,13 @@ void ClusterClient::take_coordinator(const CallPtr& call, const CoordinatorOf& w
     const ErrorCode code = error_from_wire(response->error_code);
     if (is_retriable(code)) {
         check_informed(from);
-        retry(call, {Errc::timed_out, std::string(name_of(code))});
+        retry(call, peer_error(Errc::timed_out, code, std::string(name_of(code))));
         return;
     }
     if (code != ErrorCode::none) {
-        call->give_up({Errc::not_found,
-                       fmt::format("no coordinator for {}: {}", wanted.key, message_of(code))});
+        call->give_up(
+            peer_error(Errc::not_found, code,
+                       fmt::format("no coordinator for {}: {}", wanted.key, message_of(code))));
         return;
     }
     if (x_coordinators.size() >= kCoordinatorsMax) {

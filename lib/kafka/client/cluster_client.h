@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "lib/base/backoff.h"
 #include "lib/kafka/client/bootstrap.h"
 #include "lib/kafka/client/client.h"
 #include "lib/kafka/client/cluster_view.h"
@@ -98,7 +99,6 @@ class ClusterClient {
     // The connection to a broker that view() knows, made when needed. Null when it does not.
     Client* connection(BrokerId broker);
 
- private:
     // A request and the state of its retries. Only the virtual functions know the type of the
     // request, so that routing and retrying are compiled once.
     struct Call {
@@ -114,13 +114,15 @@ class ClusterClient {
         std::optional<std::int32_t> retries_left;
         Target target;
         Instant deadline;
-        Duration delay{};
+        Backoff backoff;
     };
+    void start(std::unique_ptr<Call> created, Target target);
+
+ private:
     using CallPtr = std::shared_ptr<Call>;
     template <class Request, class Then>
     class TypedCall;
 
-    void start(std::unique_ptr<Call> created, Target target);
     void run(const CallPtr& call);
     void ask_any(const CallPtr& call, Client& any);
     void try_on(const CallPtr& call, Client& client);

@@ -32,10 +32,10 @@ ErrorCode fetch_error(const OffsetFetchResponse& response) {
     return top_error(response);
 }
 
-// ClusterClient ends the message of a timeout with the name of the last error that it retried.
+// ClusterClient gives a timeout the code of the last error that it retried.
 bool is_held_by_transaction(const Error& error) {
     return error.code == Errc::timed_out &&
-           error.message.ends_with(name_of(ErrorCode::unstable_offset_commit));
+           peer_code_of(error) == ErrorCode::unstable_offset_commit;
 }
 
 Status commit_status(const Result<OffsetCommitResponse>& response) {
@@ -43,7 +43,7 @@ Status commit_status(const Result<OffsetCommitResponse>& response) {
         return fail(response.error());
     }
     if (const ErrorCode code = commit_error(*response); code != ErrorCode::none) {
-        return fail(Errc::conflict, std::string(message_of(code)));
+        return fail(peer_error(Errc::conflict, code, std::string(message_of(code))));
     }
     return {};
 }

@@ -28,10 +28,10 @@ std::set<TopicIdPartition> partitions_in(const HeartbeatAssignment& assignment) 
 
 Error group_error(const std::string& group, ErrorCode code,
                   const std::optional<std::string>& message) {
-    return {
-        code == ErrorCode::unsupported_version ? Errc::unsupported : Errc::invalid_argument,
+    return peer_error(
+        code == ErrorCode::unsupported_version ? Errc::unsupported : Errc::invalid_argument, code,
         fmt::format("group {}: {}", group,
-                    message && !message->empty() ? std::string_view(*message) : message_of(code))};
+                    message && !message->empty() ? std::string_view(*message) : message_of(code)));
 }
 
 std::function<void()> at_most_after(runtime::Loop& loop, Duration delay, runtime::Task task) {

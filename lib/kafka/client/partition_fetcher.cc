@@ -180,8 +180,9 @@ void PartitionFetcher::looked_up(const TopicPartition& partition,
     }
     const ErrorCode code = partition_error(*response);
     if (code != ErrorCode::none) {
-        x_events.on_failure({Errc::invalid_argument,
-                             fmt::format("{}: {}", partition.to_string(), message_of(code))});
+        x_events.on_failure(
+            peer_error(Errc::invalid_argument, code,
+                       fmt::format("{}: {}", partition.to_string(), message_of(code))));
         return;
     }
     state.position = response->topics.front().partitions.front().offset;
@@ -260,19 +261,18 @@ void PartitionFetcher::take_partition(const std::string& topic,
     } else if (is_retriable(code)) {
         refresh_later();
     } else {
-        x_events.on_failure(
-            {Errc::invalid_argument, fmt::format("{}: {}", of.to_string(), message_of(code))});
+        x_events.on_failure(peer_error(Errc::invalid_argument, code,
+                                       fmt::format("{}: {}", of.to_string(), message_of(code))));
     }
 }
 
 void PartitionFetcher::out_of_range(const TopicPartition& of, Partition& state) {
     if (x_options.reset == OffsetReset::none) {
-        x_events.on_failure(
-            {Errc::not_found,
-             fmt::format(
-                 "Fetch position {} is out of range for partition {}, and there is no reset "
-                 "policy",
-                 *state.position, of.to_string())});
+        x_events.on_failure(peer_error(
+            Errc::not_found, ErrorCode::offset_out_of_range,
+            fmt::format("Fetch position {} is out of range for partition {}, and there is no reset "
+                        "policy",
+                        *state.position, of.to_string())));
         return;
     }
     state.position.reset();

@@ -89,7 +89,7 @@ void Producer::start(std::move_only_function<void(Status)> then) {
             }
             const ErrorCode code = topic_error(*response);
             if (code != ErrorCode::none || response->topics.front().partitions.empty()) {
-                then(fail(Errc::invalid_argument, std::string(message_of(code))));
+                then(fail(peer_error(Errc::invalid_argument, code, std::string(message_of(code)))));
                 return;
             }
             x_partitions.resize(response->topics.front().partitions.size());
@@ -117,7 +117,7 @@ void Producer::learn_id(std::move_only_function<void(Status)> then) {
             }
             const ErrorCode code = error_from_wire(response->error_code);
             if (code != ErrorCode::none) {
-                then(fail(Errc::invalid_argument, std::string(message_of(code))));
+                then(fail(peer_error(Errc::invalid_argument, code, std::string(message_of(code)))));
                 return;
             }
             x_id = ProducerId(response->producer_id);
@@ -188,7 +188,7 @@ void Producer::end_transaction(std::move_only_function<void(Status)> then) {
             if (!response) {
                 then(fail(response.error()));
             } else if (const ErrorCode code = top_error(*response); code != ErrorCode::none) {
-                then(fail(Errc::conflict, std::string(message_of(code))));
+                then(fail(peer_error(Errc::conflict, code, std::string(message_of(code)))));
             } else {
                 then({});
             }

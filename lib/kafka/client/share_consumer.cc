@@ -53,12 +53,11 @@ void ShareConsumer::take_heartbeat(const Result<ShareGroupHeartbeatResponse>& re
         if (response->assignment) {
             const std::set<TopicIdPartition> partitions = partitions_in(*response->assignment);
             x_fetcher.assign(x_topics, partitions);
-            x_early_delay = partitions.empty() ? x_early_delay : delay;
+            x_early = partitions.empty() ? x_early : std::nullopt;
         }
         // A new group gets its first partitions a moment after the join, and skips what is
         // produced until it fetches them. So the member asks sooner while it has none.
-        delay = std::min(delay, x_early_delay);
-        x_early_delay = 2 * delay;
+        delay = x_early ? std::min(delay, x_early->failed()) : delay;
     } else if (response && must_join_again(top_error(*response))) {
         x_epoch = kJoiningEpoch;
         x_fetcher.assign(x_topics, {});

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/backoff.h"
 #include "lib/kafka/client/membership.h"
 #include "lib/kafka/client/share_fetcher.h"
 
@@ -40,7 +41,8 @@ class ShareConsumer {
     ShareFetcher x_fetcher;
     State x_state = State::outside;
     std::int32_t x_epoch = 0;
-    Duration x_early_delay = kHeartbeatRetry;  // doubles until it reaches the heartbeat interval
+    // Shortens the pauses between heartbeats until the member gets its first partitions.
+    std::optional<Backoff> x_early = Backoff(kHeartbeatRetry, Duration::max());
     std::vector<std::string> x_topics;
 };
 

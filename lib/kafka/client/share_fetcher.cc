@@ -182,10 +182,10 @@ bool ShareFetcher::end_request(BrokerId broker, const Result<Response>& response
         return true;
     }
     session = {};
-    const Error error = response
-                            ? Error{Errc::invalid_argument,
-                                    text_of_code(response->error_code, response->error_message)}
-                            : response.error();
+    const Error error =
+        response ? peer_error(Errc::invalid_argument, error_from_wire(response->error_code),
+                              text_of_code(response->error_code, response->error_message))
+                 : response.error();
     if (had_batches) {
         x_events.on_unacknowledged(error.message);
     }
@@ -206,7 +206,9 @@ void ShareFetcher::take(Session& session, const ShareFetchResponse& response) {
             if (partition.error_code != 0) {
                 const std::string text =
                     text_of_code(partition.error_code, partition.error_message);
-                handle_error(session, {Errc::invalid_argument, of.to_string() + ": " + text},
+                handle_error(session,
+                             peer_error(Errc::invalid_argument, top_error(partition),
+                                        of.to_string() + ": " + text),
                              is_final_for_share_fetch(top_error(partition)));
                 continue;
             }
