@@ -1,4 +1,4 @@
-// HTTP connections to one server, each with one request at a time. Nothing is repeated here.
+// The HTTP client on the loop: connections to one server, each with one request at a time.
 #pragma once
 
 #include <deque>
@@ -12,47 +12,68 @@
 #include "lib/runtime/loop.h"
 #include "lib/runtime/network.h"
 
-namespace millrace::object_store {
+namespace millrace::runtime {
 
-inline constexpr Duration kSilenceMax = 10s;
+inline constexpr Duration kHttpSilenceMax = 10s;
 
-struct Exchange {
-    std::string head;
-    SharedBytes body;
-    // The head has "Expect: 100-continue", so the body waits for the server's word, or a second.
+// Ends a call to a server that keeps sending a byte now and then.
+inline constexpr Duration kHttpCallTimeMax = 900s;
+
+// Errors: invalid_argument if the method, the path or a header would change the form of the request.
+Status check_request(const HttpRequest& request);
+
+struct HttpCall {
+    // Any method but HEAD. The pool sets content-length, and host and user-agent if they are missing.
+    // The pseudo-header ":path" is sent as it is, in place of the encoded path.
+    HttpRequest request;
+    SharedBytes body;  // is sent without a copy, if the request has no body of its own
+    // Sends "Expect: 100-continue", and the body waits for the server's word, or a second.
     bool asks_first = false;
+    // A call without a body is sent once more if a kept connection ends before any answer.
+    bool is_repeatable = false;
     std::uint64_t answer_bytes_max = 1 << 20;
-    // The exchange fails if no byte is sent or received for this long.
-    Duration silence_max = kSilenceMax;
-    // The exchange fails if it has not got a connection of the pool by then.
-    Instant start_by;
+    std::uint64_t refusal_bytes_max = HttpResponseParser::kErrorBytesMax;
+    // The call fails if no byte is sent or received for this long.
+    Duration silence_max = kHttpSilenceMax;
+    Duration time_max = kHttpCallTimeMax;
+    // The call fails if it has not got a connection of the pool by then.
+    Instant start_by{Duration::max()};
     // Runs in a later turn, and may destroy the pool. Any status is a value. Errors:
-    // connection_lost, timed_out, malformed, and invalid_argument if TLS refuses the server.
-    std::move_only_function<void(Result<Answer>)> done;
+    // connection_lost, timed_out, malformed, and invalid_argument from check_request or if TLS
+    // refuses the server.
+    std::move_only_function<void(Result<ReceivedResponse>)> done;
+};
+
+struct PoolLimits {
+    std::size_t connections_max = 1;
+    Duration connect_timeout = kHttpSilenceMax;  // with the TLS handshake
+    // S3 closes a connection that was idle for 20 s, and our own servers after 60 s.
+    Duration idle_max = 15s;
 };
 
 class ConnectionPool {
  public:
-    ConnectionPool(runtime::Loop& loop, runtime::Network& network, runtime::Endpoint server,
-                   std::size_t connections_max);
+    ConnectionPool(Loop& loop, Network& network, Endpoint server, PoolLimits limits = {});
     ~ConnectionPool();
 
-    // Callers bound the number of their exchanges.
-    void send(Exchange exchange);
+    // Callers bound the number of their calls.
+    void send(HttpCall call);
+    std::size_t waiting() const { return x_waiting.size(); }
 
  private:
     class Connection;
 
+    void refuse(HttpCall call, Error error);
     void start_waiting();
     Connection* free_connection();
 
-    runtime::Loop& x_loop;
-    runtime::Network& x_network;
-    const runtime::Endpoint x_server;
-    const std::size_t x_connections_max;
+    Loop& x_loop;
+    Network& x_network;
+    const Endpoint x_server;
+    const PoolLimits x_limits;
     std::vector<std::unique_ptr<Connection>> x_connections;
-    std::deque<Exchange> x_waiting;
-    runtime::Life x_life;
+    std::deque<HttpCall> x_waiting;
+    Life x_life;
 };
 
-}  // namespace millrace::object_store
+}  // namespace millrace::runtime

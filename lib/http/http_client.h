@@ -1,5 +1,5 @@
-// An HTTP/1.1 client for one server. The library behind it blocks, so each call runs on a thread;
-// results come on the loop.
+// The client of a Kubernetes API server, with its watches and rotated credentials. The library behind
+// it blocks, so each call runs on a thread; results come on the loop. Other callers use url_client.h.
 #pragma once
 
 #include <functional>
@@ -16,19 +16,10 @@ namespace millrace::runtime {
 struct HttpClientOptions {
     std::string base_url;  // "http://host:port" or "https://host:port", without a path
 
-    // PEM files; empty means none. All files are read again when they change, so rotated
+    // Empty means none. Both files are read again when they change, so rotated
     // credentials take effect.
-    std::string ca_file;           // trusted authorities; empty means those of the system
-    std::string certificate_file;  // the client's own, for mutual TLS
-    std::string key_file;
+    std::string ca_file;     // trusted authorities; empty means those of the system
     std::string token_file;  // sent as "Authorization: Bearer …"
-    bool verify_server = true;
-    // PEM texts in place of those files.
-    struct Stores {
-        std::string key_store;  // the key and its chain, for mutual TLS
-        std::string trusted;
-        std::string server_name;  // what the server's certificate must name; empty: the URL's host
-    } stores{};
 
     // A connection that was idle for this long is not used again, because the server may be closing
     // it. The Kubernetes API server does so after 90 s, and our own servers after 60 s.

@@ -8,6 +8,7 @@
 #include <chrono>
 
 #include "lib/base/text.h"
+#include "lib/http/url_client.h"
 #include "lib/runtime/network.h"
 #include "lib/runtime/posix/posix_file_system.h"
 
@@ -21,86 +22,14 @@ constexpr auto kInterruptPause = std::chrono::milliseconds(20);
 constexpr std::uint64_t kTokenBytesMax = 64 * 1024;
 constexpr std::size_t kIdleMax = 16;
 
-struct ServerUrl {
-    bool is_tls = false;
-    Endpoint endpoint;
-};
-
-Result<ServerUrl> parse_url(std::string_view url) {
-    ServerUrl parsed;
-    std::string_view rest = url;
-    if (rest.starts_with("https://")) {
-        parsed.is_tls = true;
-        rest.remove_prefix(8);
-    } else if (rest.starts_with("http://")) {
-        rest.remove_prefix(7);
-    } else {
-        return fail(Errc::invalid_argument, fmt::format("'{}' is not an http or https URL", url));
-    }
-    if (rest.ends_with('/')) {
-        rest.remove_suffix(1);
-    }
-    std::string address(rest);
-    if (rest.ends_with(']') || rest.find(':') == std::string_view::npos) {
-        address += parsed.is_tls ? ":443" : ":80";
-    }
-    parsed.endpoint = TRY(Endpoint::parse(address));
-    return parsed;
-}
-
-// Changes when any of the credential files does.
+// Changes when the file of the authorities does.
 std::string stamp_of(const HttpClientOptions& options) {
-    std::string stamp;
-    for (const std::string& path : {options.ca_file, options.certificate_file, options.key_file}) {
-        struct stat info{};
-        if (!path.empty() && ::stat(path.c_str(), &info) == 0) {
-            stamp += fmt::format("{}:{}:{}.{};", info.st_ino, info.st_size, info.st_mtim.tv_sec,
-                                 info.st_mtim.tv_nsec);
-        }
+    struct stat info{};
+    if (options.ca_file.empty() || ::stat(options.ca_file.c_str(), &info) != 0) {
+        return "";
     }
-    return stamp;
-}
-
-// OpenSSL verifies the server during the handshake then, and the library does not afterwards. False: a text cannot be used.
-bool use_stores(const HttpClientOptions& options, const std::string& host, SSL_CTX* context) {
-    const HttpClientOptions::Stores& stores = options.stores;
-    const auto reader_of = [](const std::string& text) {
-        return std::unique_ptr<BIO, decltype(&BIO_free)>(
-            BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free);
-    };
-    const auto take_certificates = [&reader_of](const std::string& text, auto take) {
-        const auto in = reader_of(text);
-        while (X509* one = PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr)) {
-            take(one);
-            X509_free(one);
-        }
-    };
-    take_certificates(stores.trusted, [context](X509* one) {
-        X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one);
-    });
-    if (stores.trusted.empty() && stores.server_name.empty()) {
-        SSL_CTX_set_default_verify_paths(context);
-    }
-    take_certificates(stores.key_store, [context](X509* one) {
-        SSL_CTX_get0_certificate(context) == nullptr ? SSL_CTX_use_certificate(context, one)
-                                                     : SSL_CTX_add1_chain_cert(context, one);
-    });
-    char no_password = 0;  // or OpenSSL would ask a terminal
-    EVP_PKEY* key =
-        PEM_read_bio_PrivateKey(reader_of(stores.key_store).get(), nullptr, nullptr, &no_password);
-    X509_VERIFY_PARAM* rules = SSL_CTX_get0_param(context);
-    const std::string& name = stores.server_name.empty() ? host : stores.server_name;
-    const bool is_usable =
-        (stores.key_store.empty() ||
-         (key != nullptr && SSL_CTX_use_PrivateKey(context, key) == 1)) &&
-        (!options.verify_server || X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1 ||
-         X509_VERIFY_PARAM_set1_host(rules, name.c_str(), 0) == 1);
-    EVP_PKEY_free(key);
-    ERR_clear_error();
-    // A trusted certificate need not be a root.
-    X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-    return is_usable;
+    return fmt::format("{}:{}:{}.{}", info.st_ino, info.st_size, info.st_mtim.tv_sec,
+                       info.st_mtim.tv_nsec);
 }
 
 // A peer that vanished without a word is noticed within half a minute, also where nothing is sent.
@@ -249,31 +178,22 @@ struct HttpConnections::State {
     }
 
     Result<Kept> make_fresh(std::string stamp, Duration read_timeout) const {
-        const ServerUrl url = TRY(parse_url(options.base_url));
+        const ServerUrl url = TRY(ServerUrl::parse(options.base_url));
         Kept kept{.stamp = std::move(stamp)};
-        if (url.is_tls) {
-            auto tls = std::make_shared<httplib::SSLClient>(
-                url.endpoint.host, url.endpoint.port, options.certificate_file, options.key_file);
+        if (url.has_tls) {
+            auto tls = std::make_shared<httplib::SSLClient>(url.address.host, url.address.port);
             if (!tls->is_valid()) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("cannot use the certificate {} with the key {}",
-                                        options.certificate_file, options.key_file));
-            }
-            const bool has_stores =
-                !options.stores.key_store.empty() || !options.stores.trusted.empty();
-            if (has_stores && !use_stores(options, url.endpoint.host, tls->ssl_context())) {
-                return fail(Errc::invalid_argument,
-                            "the key store holds no PEM key with its certificate");
+                return fail(Errc::invalid_argument, "OpenSSL cannot be set up");
             }
             // Otherwise version 0.18 waits for the server's close_notify whenever it closes.
             SSL_CTX_set_quiet_shutdown(tls->ssl_context(), 1);
-            tls->enable_server_certificate_verification(options.verify_server && !has_stores);
+            tls->enable_server_certificate_verification(true);
             if (!options.ca_file.empty()) {
                 tls->set_ca_cert_path(options.ca_file);
             }
             kept.library = std::move(tls);
         } else {
-            kept.library = std::make_shared<Library>(url.endpoint.host, url.endpoint.port);
+            kept.library = std::make_shared<Library>(url.address.host, url.address.port);
         }
         kept.library->set_connection_timeout(options.connect_timeout);
         kept.library->set_read_timeout(read_timeout);
@@ -289,21 +209,11 @@ struct HttpConnections::State {
 
     Result<httplib::Request> library_request(const HttpRequest& request) {
         httplib::Request made;
-        if (!is_http_token(request.method) || !request.path.starts_with('/')) {
-            return fail(Errc::invalid_argument, "malformed HTTP method or path");
-        }
+        TRY(check_request(request));
         made.method = request.method;
         made.path = request_target(request);
         made.body = request.body;
         for (const auto& [name, value] : request.headers) {
-            if (name == ":path" && is_header_value(value) && !value.contains(' ')) {
-                made.path.replace(0, made.path.find('?'), value);
-                continue;
-            }
-            if (!is_http_token(name) || !is_header_value(value)) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("malformed HTTP header '{}'", name));
-            }
             made.set_header(name, value);
         }
         made.set_header("Accept-Encoding", "identity");

@@ -7,7 +7,7 @@
 #include "lib/base/unicode.h"
 #include "lib/runtime/buffer_pool.h"
 
-namespace millrace::object_store {
+namespace millrace::runtime {
 namespace {
 
 constexpr int kInterimAnswersMax = 8;
@@ -16,14 +16,14 @@ constexpr std::uint64_t kAllocatedAheadMax = 64 << 20;
 
 }  // namespace
 
-std::string_view Answer::header(const std::string& name) const {
+std::string_view ReceivedResponse::header(const std::string& name) const {
     const auto found = headers.find(name);
     return found == headers.end() ? std::string_view() : found->second;
 }
 
-class AnswerParser::Message final : public boost::beast::http::basic_parser<false> {
+class HttpResponseParser::Message final : public boost::beast::http::basic_parser<false> {
  public:
-    explicit Message(std::uint64_t body_bytes_max) : x_bytes_max(body_bytes_max) {
+    explicit Message(const HttpResponseParser& owner) : x_owner(owner) {
         header_limit(kHeadBytesMax);
         body_limit(boost::none);
     }
@@ -59,7 +59,7 @@ class AnswerParser::Message final : public boost::beast::http::basic_parser<fals
     bool is_interim() const { return is_done() && x_answer.status < 200; }
     bool is_too_large() const { return x_answer.is_too_large; }
 
-    Answer take() {
+    ReceivedResponse take() {
         if (x_size > 0 && !is_too_large()) {
             x_answer.body = x_buffer.share(0, x_size);
         }
@@ -83,14 +83,14 @@ class AnswerParser::Message final : public boost::beast::http::basic_parser<fals
     }
 
     void reserve(std::size_t capacity) {
-        SharedBuffer larger = runtime::pooled_buffer(capacity);
+        SharedBuffer larger = pooled_buffer(capacity);
         std::copy_n(x_buffer.data(), x_size, larger.data());
         x_buffer = std::move(larger);
     }
 
     void on_response_impl(int status, Text, int, Fault&) override {
         x_answer.status = status;
-        x_bytes_max = x_answer.is_success() ? x_bytes_max : kErrorBytesMax;
+        x_bytes_max = x_answer.is_success() ? x_owner.x_body_bytes_max : x_owner.x_error_bytes_max;
     }
     // Beast reports trailers here too. They must not become headers.
     void on_field_impl(boost::beast::http::field, Text name, Text value, Fault&) override {
@@ -130,27 +130,30 @@ class AnswerParser::Message final : public boost::beast::http::basic_parser<fals
     void on_body_init_impl(const boost::optional<std::uint64_t>&, Fault&) override {}
     void on_finish_impl(Fault&) override {}
 
-    std::uint64_t x_bytes_max;
-    Answer x_answer;
+    const HttpResponseParser& x_owner;
+    std::uint64_t x_bytes_max = 0;
+    ReceivedResponse x_answer;
     SharedBuffer x_buffer;
     std::size_t x_size = 0;
     std::uint64_t x_chunk_left = 0;
     bool x_has_chunk = false;
 };
 
-AnswerParser::AnswerParser(std::uint64_t body_bytes_max)
-    : x_body_bytes_max(body_bytes_max), x_message(std::make_unique<Message>(body_bytes_max)) {}
+HttpResponseParser::HttpResponseParser(std::uint64_t body_bytes_max, std::uint64_t error_bytes_max)
+    : x_body_bytes_max(body_bytes_max),
+      x_error_bytes_max(error_bytes_max),
+      x_message(std::make_unique<Message>(*this)) {}
 
-AnswerParser::~AnswerParser() = default;
+HttpResponseParser::~HttpResponseParser() = default;
 
-Result<std::size_t> AnswerParser::feed(BytesView bytes) {
+Result<std::size_t> HttpResponseParser::feed(BytesView bytes) {
     std::size_t used = 0;
     for (std::size_t step = 1; step > 0 && used < bytes.size() && !is_done();) {
         step = TRY(with_context("the answer is not valid HTTP",
                                 x_message->read(as_text(bytes.subspan(used)))));
         used += step;
         if (x_message->is_interim()) {
-            x_message = std::make_unique<Message>(x_body_bytes_max);
+            x_message = std::make_unique<Message>(*this);
             if (++x_interim_answers > kInterimAnswersMax) {
                 return fail(Errc::malformed, "the server sends only interim answers");
             }
@@ -159,20 +162,20 @@ Result<std::size_t> AnswerParser::feed(BytesView bytes) {
     return used;
 }
 
-void AnswerParser::end_input() {
+void HttpResponseParser::end_input() {
     x_message->end_input();
 }
 
-bool AnswerParser::is_done() const {
+bool HttpResponseParser::is_done() const {
     return x_message->is_done() || x_message->is_too_large();
 }
 
-bool AnswerParser::keeps_alive() const {
+bool HttpResponseParser::keeps_alive() const {
     return !x_message->is_too_large() && x_message->keep_alive();
 }
 
-Answer AnswerParser::take() {
+ReceivedResponse HttpResponseParser::take() {
     return x_message->take();
 }
 
-}  // namespace millrace::object_store
+}  // namespace millrace::runtime

@@ -10,11 +10,11 @@
 #include "lib/base/shared_bytes.h"
 #include "lib/http/http.h"
 
-namespace millrace::object_store {
+namespace millrace::runtime {
 
-struct Answer {
+struct ReceivedResponse {
     int status = 0;
-    runtime::HttpHeaders headers;
+    HttpHeaders headers;
     SharedBytes body;
     bool is_too_large = false;  // the body exceeds its limit, and was dropped
 
@@ -24,15 +24,16 @@ struct Answer {
     std::string_view header(const std::string& name) const;
 };
 
-class AnswerParser {
+class HttpResponseParser {
  public:
     // The limit for a head, and for a chunk line with its trailer.
     static constexpr std::size_t kHeadBytesMax = 32UZ * 1024;
     static constexpr std::size_t kErrorBytesMax = 64UZ * 1024;
 
-    // The limit applies to the body of a success. Other bodies have kErrorBytesMax.
-    explicit AnswerParser(std::uint64_t body_bytes_max);
-    ~AnswerParser();
+    // The first limit applies to the body of a success, and the second to other bodies.
+    explicit HttpResponseParser(std::uint64_t body_bytes_max,
+                                std::uint64_t error_bytes_max = kErrorBytesMax);
+    ~HttpResponseParser();
 
     // Returns how many bytes were used. The rest must be given again. Errors: malformed.
     Result<std::size_t> feed(BytesView bytes);
@@ -44,14 +45,15 @@ class AnswerParser {
     bool may_continue() const { return x_interim_answers > 0; }
     // These two may be called when the parser is done.
     bool keeps_alive() const;
-    Answer take();
+    ReceivedResponse take();
 
  private:
     class Message;
 
     const std::uint64_t x_body_bytes_max;
+    const std::uint64_t x_error_bytes_max;
     std::unique_ptr<Message> x_message;
     int x_interim_answers = 0;
 };
 
-}  // namespace millrace::object_store
+}  // namespace millrace::runtime

@@ -80,7 +80,8 @@ Result<std::string> choice(const Values& values, std::string_view name, std::str
 }
 
 // A URL is not quoted, because it may have a password in it.
-Result<Server> read_server(const Values& values, std::string_view name, std::string_view by) {
+Result<runtime::ServerUrl> read_server(const Values& values, std::string_view name,
+                                       std::string_view by) {
     const std::string url = TRY(required(values, name, by));
     const auto secure = after_scheme(url, "https://");
     const std::string host(secure.value_or(after_scheme(url, "http://").value_or("")));
@@ -92,7 +93,7 @@ Result<Server> read_server(const Values& values, std::string_view name, std::str
                             "must be http://HOST[:PORT] or https://HOST[:PORT], without a user, "
                             "a bucket or a path");
     }
-    return Server{{lower_case(address->host), address->port}, secure.has_value()};
+    return runtime::ServerUrl{{lower_case(address->host), address->port}, secure.has_value()};
 }
 
 Status read_credentials(const Values& values, S3Configuration& s3) {
@@ -178,11 +179,6 @@ Result<Configuration> read_directory(const Values& values, std::string_view path
 }
 
 }  // namespace
-
-std::string Server::host() const {
-    const std::string text = address.to_string();
-    return address.port == (has_tls ? 443 : 80) ? text.substr(0, text.rfind(':')) : text;
-}
 
 std::vector<std::string_view> setting_names() {
     std::vector<std::string_view> names;

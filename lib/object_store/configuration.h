@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "lib/http/url_client.h"
 #include "lib/object_store/settings.h"
 #include "lib/object_store/signer.h"
 
@@ -15,14 +16,6 @@ inline constexpr std::string_view kSettingPrefix = "millrace.bucket.";
 
 enum class Checksum { crc32c, md5 };
 
-struct Server {
-    runtime::Endpoint address;
-    bool has_tls = false;
-
-    // The value of the Host header, which leaves out the usual port.
-    std::string host() const;
-};
-
 struct CredentialsFile {
     std::string path;
     std::string profile;
@@ -31,14 +24,14 @@ struct CredentialsFile {
 struct WebIdentity {
     std::string role_arn;
     std::string token_path;
-    Server sts;
+    runtime::ServerUrl sts;
 };
 
 struct S3Configuration {
     std::string url;  // without a slash at its end
     std::string bucket;
-    std::string prefix;  // empty, or with a slash at its end
-    Server server;       // its host begins with the bucket unless the style is path style
+    std::string prefix;         // empty, or with a slash at its end
+    runtime::ServerUrl server;  // its host begins with the bucket unless the style is path style
     bool is_path_style = true;
     std::string region;
     Checksum checksum = Checksum::crc32c;

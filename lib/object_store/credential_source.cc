@@ -28,9 +28,8 @@ CredentialSource::CredentialSource(runtime::Runtime runtime, runtime::Network& s
                                    runtime::ThreadGroup group, const S3Configuration& configuration)
     : x_runtime(runtime), x_group(group), x_origin(configuration.credentials) {
     if (const auto* const identity = std::get_if<WebIdentity>(&x_origin)) {
-        x_sts = std::make_unique<ConnectionPool>(runtime.loop,
-                                                 identity->sts.has_tls ? secure : runtime.network,
-                                                 identity->sts.address, 1);
+        x_sts = std::make_unique<runtime::ConnectionPool>(
+            runtime.loop, identity->sts.has_tls ? secure : runtime.network, identity->sts.address);
     }
 }
 
@@ -134,9 +133,9 @@ void CredentialSource::assume_role(const WebIdentity& identity, const std::strin
     const runtime::HttpRequest request{
         .method = "POST",
         .headers = {{"host", identity.sts.host()},
-                    {"content-type", "application/x-www-form-urlencoded"},
-                    {"content-length", std::to_string(form.size())}}};
-    auto done = [this, token](const Result<Answer>& answer) {
+                    {"content-type", "application/x-www-form-urlencoded"}},
+        .body = form};
+    auto done = [this, token](const Result<runtime::ReceivedResponse>& answer) {
         if (!answer) {
             give_up(refusal_of(answer.error(), "millrace.bucket.sts.endpoint").error);
         } else if (!answer->is_success()) {
@@ -150,9 +149,8 @@ void CredentialSource::assume_role(const WebIdentity& identity, const std::strin
             give_up(role.error());
         }
     };
-    x_sts->send({.head = head_of(request),
-                 .body = SharedBytes(to_bytes(form)),
-                 .start_by = x_runtime.loop.now() + kSilenceMax,
+    x_sts->send({.request = request,
+                 .start_by = x_runtime.loop.now() + runtime::kHttpSilenceMax,
                  .done = std::move(done)});
 }
 

@@ -39,7 +39,7 @@ class CredentialSource {
     const runtime::Runtime x_runtime;
     const runtime::ThreadGroup x_group;
     const decltype(S3Configuration::credentials) x_origin;
-    std::unique_ptr<ConnectionPool> x_sts;
+    std::unique_ptr<runtime::ConnectionPool> x_sts;
     Credentials x_credentials;
     Error x_error;  // of the last fetch
     Instant x_valid_until;

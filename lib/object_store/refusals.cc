@@ -91,8 +91,8 @@ bool is_overload(int status, const StoreError& error) {
 }
 
 // Says how far the clock is off, if the store has refused the request for that.
-std::optional<std::string> clock_fault(const Answer& answer, const StoreError& error,
-                                       WallTime now) {
+std::optional<std::string> clock_fault(const runtime::ReceivedResponse& answer,
+                                       const StoreError& error, WallTime now) {
     const auto theirs = read_http_time(answer.header("date"));
     const std::int64_t ahead = theirs ? (now.millis - theirs->millis) / 1000 : 0;
     const bool is_named =
@@ -107,8 +107,8 @@ std::optional<std::string> clock_fault(const Answer& answer, const StoreError& e
                        ahead > 0 ? "ahead of" : "behind");
 }
 
-std::optional<std::string> region_fault(const Answer& answer, const StoreError& error,
-                                        const RequestFacts& facts) {
+std::optional<std::string> region_fault(const runtime::ReceivedResponse& answer,
+                                        const StoreError& error, const RequestFacts& facts) {
     const std::string_view header = answer.header("x-amz-bucket-region");
     const std::string region(header.empty() ? error.region : header);
     const bool is_other = !region.empty() && region != facts.region;
@@ -128,7 +128,7 @@ std::optional<std::string> region_fault(const Answer& answer, const StoreError& 
 
 }  // namespace
 
-Refusal refusal_of(const Answer& answer, const RequestFacts& facts) {
+Refusal refusal_of(const runtime::ReceivedResponse& answer, const RequestFacts& facts) {
     const StoreError error = read_error(answer.text()).value_or(StoreError());
     const auto refuse = [&](Errc code, Cause cause, std::string_view what,
                             std::string_view advice) {
@@ -171,7 +171,7 @@ Refusal refusal_of(const Answer& answer, const RequestFacts& facts) {
                   "see the store's log, or try the other value of millrace.bucket.checksum");
 }
 
-Error sts_error_of(const Answer& answer, const std::string& token) {
+Error sts_error_of(const runtime::ReceivedResponse& answer, const std::string& token) {
     const StoreError error = read_error(answer.text()).value_or(StoreError());
     const std::string words = words_of_store(answer.status, error, {token});
     if (is_overload(answer.status, error)) {

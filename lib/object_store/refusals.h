@@ -32,9 +32,9 @@ struct RequestFacts {
 };
 
 // For an answer of S3 that is no success, or that has an error inside a 200.
-Refusal refusal_of(const Answer& answer, const RequestFacts& facts);
+Refusal refusal_of(const runtime::ReceivedResponse& answer, const RequestFacts& facts);
 // For an answer of STS that is no success. The code is invalid_argument unless STS is at fault.
-Error sts_error_of(const Answer& answer, const std::string& token);
+Error sts_error_of(const runtime::ReceivedResponse& answer, const std::string& token);
 // For an exchange that got no answer. `setting` names the server's address.
 Refusal refusal_of(const Error& error, std::string_view setting);
 

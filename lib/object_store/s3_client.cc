@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "lib/object_store/keys.h"
 
 namespace millrace::object_store {
@@ -11,8 +12,6 @@ namespace {
 
 constexpr std::size_t kReadConnectionsMax = 32;
 constexpr std::size_t kWriteConnectionsMax = 16;
-constexpr Duration kFirstBackOff = 50ms;
-constexpr Duration kLongestBackOff = 4s;
 // A server that refuses a larger body may reset the connection before its answer was read.
 constexpr std::size_t kUnaskedBodyMax = 64UZ * 1024;
 
@@ -24,7 +23,7 @@ struct S3Client::Call {
     Instant started;
     S3Outcome outcome;
     Credentials credentials;  // of the last attempt
-    Duration back_off = kFirstBackOff;
+    Backoff backoff{50ms, 4s};
     bool has_renewed = false;
     bool asks_first = false;
 };
@@ -36,10 +35,14 @@ S3Client::S3Client(runtime::Runtime runtime, std::unique_ptr<runtime::Network> s
       x_secure(std::move(secure)),
       x_credentials(runtime, x_secure ? *x_secure : runtime.network,
                     runtime.disk.new_group("bucket-keys", 1), configuration),
-      x_reads{{x_loop, configuration.server.has_tls ? *x_secure : runtime.network,
-               configuration.server.address, kReadConnectionsMax}},
-      x_writes{{x_loop, configuration.server.has_tls ? *x_secure : runtime.network,
-                configuration.server.address, kWriteConnectionsMax}} {}
+      x_reads{{x_loop,
+               configuration.server.has_tls ? *x_secure : runtime.network,
+               configuration.server.address,
+               {kReadConnectionsMax}}},
+      x_writes{{x_loop,
+                configuration.server.has_tls ? *x_secure : runtime.network,
+                configuration.server.address,
+                {kWriteConnectionsMax}}} {}
 
 S3Client::Lane& S3Client::lane_of(const Call& call) {
     return call.request.is_read ? x_reads : x_writes;
@@ -79,15 +82,9 @@ void S3Client::send(const CallPointer& call, const Credentials& credentials) {
     http.headers["host"] = x_configuration.server.host();
     sign(http, credentials, x_configuration.region, x_loop.wall_now());
     call->credentials = credentials;
-    // Proxies may change these headers, so they are not signed.
-    http.headers["user-agent"] = "millrace";
-    if (request.method == "PUT" || request.method == "POST") {
-        http.headers["content-length"] = std::to_string(request.body.size());
-    }
-    if (call->asks_first) {
-        http.headers["expect"] = "100-continue";
-    }
-    auto done = [this, call](Result<Answer> answer) {
+    // The path goes as it was signed. The headers that the pool adds are not signed.
+    http.headers[":path"] = runtime::percent_encode(http.path, "/");
+    auto done = [this, call](Result<runtime::ReceivedResponse> answer) {
         if (answer) {
             call->outcome.answer = std::move(*answer);
             conclude(call, judge(*call, call->outcome.answer));
@@ -96,7 +93,7 @@ void S3Client::send(const CallPointer& call, const Credentials& credentials) {
             conclude(call, refusal_of(answer.error(), "millrace.bucket.endpoint"));
         }
     };
-    lane_of(*call).pool.send({.head = head_of(http),
+    lane_of(*call).pool.send({.request = std::move(http),
                               .body = request.body,
                               .asks_first = call->asks_first,
                               .answer_bytes_max = request.answer_bytes_max,
@@ -105,7 +102,8 @@ void S3Client::send(const CallPointer& call, const Credentials& credentials) {
                               .done = std::move(done)});
 }
 
-std::optional<Refusal> S3Client::judge(const Call& call, const Answer& answer) const {
+std::optional<Refusal> S3Client::judge(const Call& call,
+                                       const runtime::ReceivedResponse& answer) const {
     const auto& read_document = call.request.read_document;
     if (!answer.is_success() || (read_document && read_error(answer.text()))) {
         return refusal_of(answer,
@@ -150,9 +148,7 @@ void S3Client::conclude(const CallPointer& call, std::optional<Refusal> refusal)
         finish(call);
         return;
     }
-    const Duration wait(
-        x_loop.random().between(call->back_off.count() / 2, call->back_off.count()));
-    call->back_off = std::min(2 * call->back_off, kLongestBackOff);
+    const Duration wait = with_jitter(call->backoff.failed(), x_loop.random());
     const Duration spent = x_loop.now() - call->started;
     if (spent + wait < x_configuration.retry_time) {
         x_loop.run_after(wait, x_life.guard([this, call] { attempt(call); }));

@@ -18,16 +18,16 @@ struct S3Request {
     std::string_view right;  // a literal, for messages
     bool is_read = false;    // uses the connections for reads
     std::uint64_t answer_bytes_max = 1 << 20;
-    Duration silence_max = kSilenceMax;
+    Duration silence_max = runtime::kHttpSilenceMax;
     // Examines a success whose body is a document, and not an object. After an error from it, or
     // an error inside the document, the request is repeated.
-    std::function<Status(const Answer&)> read_document;
+    std::function<Status(const runtime::ReceivedResponse&)> read_document;
     // The checksum is wrong on purpose, so its refusal is not repeated.
     bool has_wrong_checksum = false;
 };
 
 struct S3Outcome {
-    Answer answer;  // the last one, with the status 0 if there was none
+    runtime::ReceivedResponse answer;  // the last one, with the status 0 if there was none
     std::optional<Refusal> refusal;
     int attempts = 0;
 
@@ -49,7 +49,7 @@ class S3Client {
  private:
     struct Call;
     struct Lane {
-        ConnectionPool pool;
+        runtime::ConnectionPool pool;
         std::size_t calls = 0;
     };
     using CallPointer = std::shared_ptr<Call>;
@@ -57,7 +57,7 @@ class S3Client {
     Lane& lane_of(const Call& call);
     void attempt(const CallPointer& call);
     void send(const CallPointer& call, const Credentials& credentials);
-    std::optional<Refusal> judge(const Call& call, const Answer& answer) const;
+    std::optional<Refusal> judge(const Call& call, const runtime::ReceivedResponse& answer) const;
     void conclude(const CallPointer& call, std::optional<Refusal> refusal);
     void finish(const CallPointer& call);
 

@@ -32,7 +32,7 @@ struct ContentRange {
 };
 
 // Reads "bytes FIRST-LAST/TOTAL".
-std::optional<ContentRange> content_range_of(const Answer& answer) {
+std::optional<ContentRange> content_range_of(const runtime::ReceivedResponse& answer) {
     const std::vector<std::string> words = words_of(answer.header("content-range"), " -/");
     if (answer.status != 206 || words.size() != 4 || words[0] != "bytes") {
         return std::nullopt;
@@ -45,7 +45,7 @@ std::optional<ContentRange> content_range_of(const Answer& answer) {
     return ContentRange{{*first, *last - *first + 1}, parse_integer<std::uint64_t>(words[3])};
 }
 
-std::unexpected<Error> fail_range(const Answer& answer) {
+std::unexpected<Error> fail_range(const runtime::ReceivedResponse& answer) {
     return fail(Errc::malformed,
                 fmt::format("the store did not answer with the range that was asked for (HTTP {}, "
                             "Content-Range '{}'); check that no proxy drops the Range header",
@@ -57,7 +57,7 @@ Result<SharedBytes> range_in(const S3Outcome& outcome, Range range) {
         return fail(short_object(range, 0));
     }
     TRY(outcome.status());
-    const Answer& answer = outcome.answer;
+    const runtime::ReceivedResponse& answer = outcome.answer;
     const auto sent = content_range_of(answer);
     if (!sent || answer.is_too_large || sent->range.position != range.position ||
         sent->range.size != answer.body.size()) {
@@ -71,7 +71,7 @@ Result<SharedBytes> range_in(const S3Outcome& outcome, Range range) {
 
 Result<SharedBytes> object_in(const S3Outcome& outcome, std::uint64_t bytes_max) {
     TRY(outcome.status());
-    const Answer& answer = outcome.answer;
+    const runtime::ReceivedResponse& answer = outcome.answer;
     if (answer.is_too_large) {
         return fail(Errc::too_large, fmt::format("the object has more than {} bytes", bytes_max));
     }
@@ -88,7 +88,7 @@ Result<SharedBytes> object_in(const S3Outcome& outcome, std::uint64_t bytes_max)
 
 // The request was for the first byte, which an empty object does not have.
 Result<std::uint64_t> size_in(const S3Outcome& outcome) {
-    const Answer& answer = outcome.answer;
+    const runtime::ReceivedResponse& answer = outcome.answer;
     if (answer.status == 416) {
         return 0;
     }
@@ -104,7 +104,7 @@ Result<std::uint64_t> size_in(const S3Outcome& outcome) {
 }
 
 // Any web server may answer 200. Only a store that has the bytes gives them a tag.
-Status has_tag(const Answer& answer) {
+Status has_tag(const runtime::ReceivedResponse& answer) {
     if (answer.header("etag").empty()) {
         return fail(Errc::malformed, "the answer has no ETag");
     }
@@ -115,7 +115,7 @@ Status has_tag(const Answer& answer) {
 template <class T>
 std::shared_ptr<T> expect_document(S3Request& request, Result<T> (*read)(std::string_view)) {
     auto value = std::make_shared<T>();
-    request.read_document = [value, read](const Answer& answer) -> Status {
+    request.read_document = [value, read](const runtime::ReceivedResponse& answer) -> Status {
         *value = TRY(read(answer.text()));
         return {};
     };
@@ -389,7 +389,7 @@ void Bucket::delete_next(const std::shared_ptr<Deletions>& deletions) {
         S3Request request = std::move(deletions->waiting.back());
         deletions->waiting.pop_back();
         deletions->in_flight += 1;
-        request.read_document = [](const Answer&) { return Status(); };
+        request.read_document = [](const runtime::ReceivedResponse&) { return Status(); };
         auto then = [this, deletions, key = request.key](const S3Outcome& outcome) {
             deletions->in_flight -= 1;
             if (deletions->status && outcome.refusal && !outcome.has_cause(Cause::missing_upload) &&
@@ -463,7 +463,9 @@ void Bucket::complete_upload(const Upload& upload, std::vector<Part> parts, Done
     request.headers["content-type"] = "application/xml";
     request.body = SharedBytes(to_bytes(write_completion(parts)));
     request.silence_max = kLongSilenceMax;
-    request.read_document = [](const Answer& answer) { return read_completion(answer.text()); };
+    request.read_document = [](const runtime::ReceivedResponse& answer) {
+        return read_completion(answer.text());
+    };
     x_client.call(std::move(request), [this, key = upload.key, size = total_size(parts),
                                        done = std::move(done)](const S3Outcome& outcome) mutable {
         if (!outcome.has_cause(Cause::missing_upload)) {

@@ -72,14 +72,4 @@ void sign(runtime::HttpRequest& request, const Credentials& credentials, std::st
     request.headers["authorization"] = std::move(authorization);
 }
 
-std::string head_of(const runtime::HttpRequest& request) {
-    std::string head = fmt::format("{} {}{}{} HTTP/1.1\r\n", request.method,
-                                   runtime::percent_encode(request.path, "/"),
-                                   request.query.empty() ? "" : "?", canonical_query(request));
-    for (const auto& [name, value] : request.headers) {
-        head += fmt::format("{}: {}\r\n", name, value);
-    }
-    return head + "\r\n";
-}
-
 }  // namespace millrace::object_store

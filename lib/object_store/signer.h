@@ -26,7 +26,4 @@ void sign(runtime::HttpRequest& request, const Credentials& credentials, std::st
 std::string authorization_of(const runtime::HttpRequest& request, const Credentials& credentials,
                              std::string_view region);
 
-// The request line and the headers, with the path and the query encoded as they were signed.
-std::string head_of(const runtime::HttpRequest& request);
-
 }  // namespace millrace::object_store

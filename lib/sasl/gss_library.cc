@@ -46,9 +46,9 @@ Result<Library> open_library(std::string_view jvm_flags) {
     find(library.krb5_free_host_realm, "krb5_free_host_realm");
     if (missing != nullptr) {
         return fail(Errc::unsupported,
-                    fmt::format("GSSAPI needs MIT Kerberos, and {} was not found: install it "
+                    fmt::format("{}, and {} was not found: install it "
                                 "(Debian: libgssapi-krb5-2) or use another mechanism",
-                                missing));
+                                kLibraryMissing, missing));
     }
     return library;
 }

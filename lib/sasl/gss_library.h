@@ -11,6 +11,9 @@
 
 namespace millrace::sasl::gss {
 
+// Begins the error for a missing library. The operator finds it in the output of a configuration check.
+inline constexpr std::string_view kLibraryMissing = "GSSAPI needs MIT Kerberos";
+
 using Code = std::uint32_t;
 inline constexpr Code kComplete = 0;
 inline constexpr Code kContinueNeeded = 1;

@@ -277,15 +277,15 @@ Result<std::unique_ptr<ServerMechanism>> plain_server(runtime::FileSystem& files
     return make_plain_server(std::move(passwords));
 }
 
-Result<TokenValidator> validator_of(runtime::Loop& loop, runtime::FileSystem& files,
-                                    const Reader& reader) {
+Result<TokenValidator> validator_of(runtime::Loop& loop, runtime::Network& network,
+                                    runtime::FileSystem& files, const Reader& reader) {
     const JaasEntry entry = TRY(reader.entry(files, "OAuthBearerLoginModule"));
     const std::string handler = TRY(reader.known_class(
         kServerHandler, {kOidcValidator, "OAuthBearerUnsecuredValidatorCallbackHandler"}));
     if (handler == kOidcValidator) {
         TokenRules rules = TRY(token_rules_of(reader, entry));
         TRY(runtime::check_unsealed(files, "the JWKS endpoint"));
-        return make_oidc_validator(loop, files, std::move(rules));
+        return make_oidc_validator(loop, network, files, std::move(rules));
     }
     log_warning("sasl",
                 "OAUTHBEARER takes unsigned tokens, so anybody can log in as anybody: set {} to "
@@ -296,7 +296,8 @@ Result<TokenValidator> validator_of(runtime::Loop& loop, runtime::FileSystem& fi
 
 }  // namespace
 
-Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::FileSystem& files,
+Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::Network& network,
+                                                runtime::FileSystem& files,
                                                 std::string_view mechanism,
                                                 const KafkaProperties& properties) {
     const Reader reader(mechanism, properties);
@@ -312,7 +313,7 @@ Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::Fi
         if (handler == kOidcLogin) {
             TokenRequest request = TRY(token_request_of(reader, entry));
             TRY(runtime::check_unsealed(files, "the token endpoint"));
-            return make_oidc_login(loop, files, std::move(request));
+            return make_oidc_login(loop, network, files, std::move(request));
         }
         return make_unsecured_login(entry, [&loop] { return loop.wall_now(); });
     }
@@ -341,11 +342,9 @@ Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::Fi
     return unknown(mechanism);
 }
 
-Result<std::unique_ptr<ServerMechanism>> make_kafka_server(runtime::Loop& loop,
-                                                           runtime::FileSystem& files,
-                                                           std::string_view mechanism,
-                                                           const KafkaProperties& properties,
-                                                           ScramDirectory directory) {
+Result<std::unique_ptr<ServerMechanism>> make_kafka_server(
+    runtime::Loop& loop, runtime::Network& network, runtime::FileSystem& files,
+    std::string_view mechanism, const KafkaProperties& properties, ScramDirectory directory) {
     const Reader reader(mechanism, properties);
     if (mechanism == "PLAIN") {
         TRY(reader.known_class(kServerHandler, {"PlainServerCallbackHandler"}));
@@ -356,7 +355,7 @@ Result<std::unique_ptr<ServerMechanism>> make_kafka_server(runtime::Loop& loop,
         return make_scram_server(*kind, std::bind_front(std::move(directory), *kind));
     }
     if (mechanism == "OAUTHBEARER") {
-        return make_bearer_server(TRY(validator_of(loop, files, reader)));
+        return make_bearer_server(TRY(validator_of(loop, network, files, reader)));
     }
     if (mechanism == "GSSAPI") {
         TRY(reader.known_class(kServerHandler, {"SaslServerCallbackHandler"}));

@@ -25,7 +25,8 @@ struct KafkaProperties {
 
 // Errors of both: invalid_argument, malformed, unsupported. They name the property at fault.
 // With the sealed file system, a mechanism that needs a file or a URL fails with Errc::sealed.
-Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::FileSystem& files,
+Result<std::unique_ptr<Login>> make_kafka_login(runtime::Loop& loop, runtime::Network& network,
+                                                runtime::FileSystem& files,
                                                 std::string_view mechanism,
                                                 const KafkaProperties& properties);
 
@@ -34,10 +35,8 @@ using ScramDirectory = std::function<std::optional<ScramAccount>(
     const ScramKind& kind, const std::string& name, bool is_token)>;
 
 // Unlike make_gssapi_server, GSSAPI gives the user by sasl.kerberos.principal.to.local.rules.
-Result<std::unique_ptr<ServerMechanism>> make_kafka_server(runtime::Loop& loop,
-                                                           runtime::FileSystem& files,
-                                                           std::string_view mechanism,
-                                                           const KafkaProperties& properties,
-                                                           ScramDirectory directory);
+Result<std::unique_ptr<ServerMechanism>> make_kafka_server(
+    runtime::Loop& loop, runtime::Network& network, runtime::FileSystem& files,
+    std::string_view mechanism, const KafkaProperties& properties, ScramDirectory directory);
 
 }  // namespace millrace::sasl

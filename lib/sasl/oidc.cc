@@ -5,13 +5,15 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "lib/http/http_client.h"
+#include "lib/runtime/worker_threads.h"
 #include "lib/sasl/jwt.h"
 #include "lib/sasl/text.h"
+#include "lib/tls/https.h"
 #include "lib/tls/trust_store.h"
 
 namespace millrace::sasl {
@@ -27,7 +29,8 @@ class Provider {
  public:
     using Callback = std::function<void(Result<std::string>)>;
 
-    Provider(runtime::Loop& loop, runtime::FileSystem& files) : x_loop(loop), x_files(files) {}
+    Provider(runtime::Loop& loop, runtime::Network& network, runtime::FileSystem& files)
+        : x_loop(loop), x_network(network), x_files(files) {}
     ~Provider() { x_loop.cancel(x_timer); }
     Provider(const Provider&) = delete;
     Provider& operator=(const Provider&) = delete;
@@ -51,22 +54,19 @@ class Provider {
                 x_query[decoded(sides[0])] = sides.size() > 1 ? decoded(sides[1]) : "";
             }
         }
-        runtime::HttpClientOptions options;
-        options.base_url = url.substr(0, end);
+        x_options = {.base_url = url.substr(0, end),
+                     .pool = {.connect_timeout = endpoint.connect_timeout},
+                     .silence_max = endpoint.read_timeout,
+                     .response_bytes_max = kDocumentBytesMax};
         if (endpoint.is_pem_file) {
-            options.ca_file = endpoint.trust_store.path;
+            x_trust_store.path = endpoint.trust_store.path;
         } else if (url.starts_with("https://") && !endpoint.trust_store.empty()) {
-            options.stores.trusted = TRY(tls::read_trusted_as_pem(x_files, endpoint.trust_store));
+            x_trust_store.text = TRY(tls::read_trusted_as_pem(x_files, endpoint.trust_store));
         }
-        options.connect_timeout = endpoint.connect_timeout;
-        options.read_timeout = endpoint.read_timeout;
-        options.response_bytes_max = kDocumentBytesMax;
-        options.threads = 1;
-        x_http = runtime::make_http_client(x_loop, std::move(options));
         return {};
     }
 
-    bool is_file() const { return x_http == nullptr; }
+    bool is_file() const { return x_options.base_url.empty(); }
 
     // For a file, `then` runs inside the call. A refusal (4xx) is invalid_argument.
     void ask(runtime::HttpRequest request, Callback then) {
@@ -82,10 +82,21 @@ class Provider {
         request.path = x_path;
         request.query = x_query;
         request.headers["accept"] = "application/json";
-        x_http->request(std::move(request),
-                        [then = std::move(then)](Result<runtime::HttpResponse> response) {
-                            then(body_of(std::move(response)));
-                        });
+        auto send = x_life.guard([this, request = std::move(request), then = std::move(then)](
+                                     const Result<runtime::UrlClientOptions>& options) {
+            if (!options) {
+                then(fail(Errc::invalid_argument, options.error().message));
+                return;
+            }
+            x_http.emplace(x_loop, x_network, *options);
+            x_http->request(request, [then](Result<runtime::HttpResponse> response) {
+                then(body_of(std::move(response)));
+            });
+        });
+        x_reader.submit([this, send = std::move(send)]() mutable {
+            x_loop.post(
+                [send = std::move(send), options = read_options()]() mutable { send(options); });
+        });
     }
 
     // Replaces what was planned before.
@@ -95,6 +106,19 @@ class Provider {
     }
 
  private:
+    // Runs on the reader's thread. Requests are rare, so the authorities are read anew for each.
+    Result<runtime::UrlClientOptions> read_options() const {
+        runtime::UrlClientOptions options = x_options;
+        if (options.base_url.starts_with("https://")) {
+            tls::Settings settings;
+            if (!x_trust_store.empty()) {
+                settings.trust_store.text = TRY(tls::read_trusted_as_pem(x_files, x_trust_store));
+            }
+            options.tls = tls::https_layer(std::move(settings));
+        }
+        return options;
+    }
+
     static std::string decoded(std::string_view text) {
         return runtime::percent_decode(text).value_or(std::string(text));
     }
@@ -112,17 +136,23 @@ class Provider {
     }
 
     runtime::Loop& x_loop;
+    runtime::Network& x_network;
     runtime::FileSystem& x_files;
     std::string x_path;
     std::map<std::string, std::string> x_query;
-    std::unique_ptr<runtime::HttpClient> x_http;
+    runtime::UrlClientOptions x_options;
+    tls::Store x_trust_store;
+    std::optional<runtime::UrlClient> x_http;
     runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
+    runtime::WorkerThreads x_reader{1, 1};  // the last member, because its thread uses the others
 };
 
 class OidcLogin final : public Login {
  public:
-    OidcLogin(runtime::Loop& loop, runtime::FileSystem& files, TokenRequest request)
-        : x_loop(loop), x_provider(loop, files), x_request(std::move(request)) {}
+    OidcLogin(runtime::Loop& loop, runtime::Network& network, runtime::FileSystem& files,
+              TokenRequest request)
+        : x_loop(loop), x_provider(loop, network, files), x_request(std::move(request)) {}
 
     Status open() {
         TRY(x_provider.open(x_request.endpoint));
@@ -142,7 +172,8 @@ class OidcLogin final : public Login {
         } else if (x_waiting.size() >= kLoginsWaitingMax) {
             then(fail(Errc::busy, "too many logins wait for the token endpoint"));
         } else if (x_waiting.push_back(std::move(then)); x_waiting.size() == 1) {
-            ask(std::max<Duration>(x_request.endpoint.backoff, 1ms), 0s);
+            x_backoff = {std::max<Duration>(x_request.endpoint.backoff, 1ms), Duration::max()};
+            ask(0s);
         }
     }
 
@@ -163,11 +194,12 @@ class OidcLogin final : public Login {
         return request;
     }
 
-    void ask(Duration pause, Duration paused) {
-        x_provider.ask(token_request(), [this, pause, paused](Result<std::string> answer) {
+    void ask(Duration paused) {
+        x_provider.ask(token_request(), [this, paused](Result<std::string> answer) {
+            const Duration pause = x_backoff.failed();
             if (!answer && answer.error().code != Errc::invalid_argument && !x_provider.is_file() &&
                 paused + pause <= x_request.endpoint.backoff_max) {
-                x_provider.plan(pause, [this, pause, paused] { ask(2 * pause, paused + pause); });
+                x_provider.plan(pause, [this, pause, paused] { ask(paused + pause); });
                 return;
             }
             finish(take_token(std::move(answer)));
@@ -214,6 +246,7 @@ class OidcLogin final : public Login {
     runtime::Loop& x_loop;
     Provider x_provider;
     TokenRequest x_request;
+    Backoff x_backoff;
     std::string x_token;
     WallTime x_refresh_at;
     WallTime x_expiry;
@@ -223,12 +256,15 @@ class OidcLogin final : public Login {
 
 class OidcValidator {
  public:
-    OidcValidator(runtime::Loop& loop, runtime::FileSystem& files, TokenRules rules)
-        : x_loop(loop), x_provider(loop, files), x_rules(std::move(rules)) {}
+    OidcValidator(runtime::Loop& loop, runtime::Network& network, runtime::FileSystem& files,
+                  TokenRules rules)
+        : x_loop(loop), x_provider(loop, network, files), x_rules(std::move(rules)) {}
 
     Status open() {
         TRY(x_provider.open(x_rules.keys));
-        refresh(x_rules.keys.backoff);
+        const Duration longest = std::max<Duration>(x_rules.keys.backoff_max, 10ms);
+        x_backoff = {std::clamp<Duration>(x_rules.keys.backoff, 10ms, longest), longest};
+        refresh();
         if (x_provider.is_file() && !x_keys) {
             return fail(x_keys.error());
         }
@@ -244,7 +280,8 @@ class OidcValidator {
         if (!verified && verified.error().code == Errc::not_found && !x_is_asking &&
             x_loop.now() >= x_early_refresh_from) {
             x_early_refresh_from = x_loop.now() + kEarlyRefreshPause;
-            refresh(x_rules.keys.backoff);
+            x_backoff.reset();
+            refresh();
             verified = x_keys->verify(envelope);  // a file has been read by now
         }
         TRY(std::move(verified));
@@ -271,17 +308,17 @@ class OidcValidator {
         return {};
     }
 
-    void refresh(Duration pause) {
+    void refresh() {
         if (std::exchange(x_is_asking, true)) {
             return;
         }
-        x_provider.ask({}, [this, pause](Result<std::string> document) {
+        x_provider.ask({}, [this](Result<std::string> document) {
             x_is_asking = false;
             Result<KeySet> keys = document ? KeySet::parse(*document) : fail(document.error());
             if (keys) {
                 x_keys = std::move(keys);
-                x_provider.plan(x_rules.refresh_interval,
-                                [this] { refresh(x_rules.keys.backoff); });
+                x_backoff.succeeded();
+                x_provider.plan(x_rules.refresh_interval, [this] { refresh(); });
                 return;
             }
             const std::string why =
@@ -293,9 +330,7 @@ class OidcValidator {
             if (!x_keys) {
                 x_keys = fail(keys.error().code, why);
             }
-            const Duration next =
-                std::max<Duration>(std::min(pause, x_rules.keys.backoff_max), 10ms);
-            x_provider.plan(next, [this, next] { refresh(2 * next); });
+            x_provider.plan(x_backoff.failed(), [this] { refresh(); });
         });
     }
 
@@ -303,22 +338,23 @@ class OidcValidator {
     Provider x_provider;
     TokenRules x_rules;
     Result<KeySet> x_keys = fail(Errc::busy, "the provider's keys have not been read yet");
+    Backoff x_backoff;
     bool x_is_asking = false;
     Instant x_early_refresh_from;
 };
 
 }  // namespace
 
-Result<std::unique_ptr<Login>> make_oidc_login(runtime::Loop& loop, runtime::FileSystem& files,
-                                               TokenRequest request) {
-    auto login = std::make_unique<OidcLogin>(loop, files, std::move(request));
+Result<std::unique_ptr<Login>> make_oidc_login(runtime::Loop& loop, runtime::Network& network,
+                                               runtime::FileSystem& files, TokenRequest request) {
+    auto login = std::make_unique<OidcLogin>(loop, network, files, std::move(request));
     TRY(login->open());
     return login;
 }
 
-Result<TokenValidator> make_oidc_validator(runtime::Loop& loop, runtime::FileSystem& files,
-                                           TokenRules rules) {
-    auto validator = std::make_shared<OidcValidator>(loop, files, std::move(rules));
+Result<TokenValidator> make_oidc_validator(runtime::Loop& loop, runtime::Network& network,
+                                           runtime::FileSystem& files, TokenRules rules) {
+    auto validator = std::make_shared<OidcValidator>(loop, network, files, std::move(rules));
     TRY(validator->open());
     return [validator](std::string_view token, WallTime now) {
         return validator->validate(token, now);

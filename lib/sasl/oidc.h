@@ -37,8 +37,8 @@ struct TokenRequest {
 
 // A login fails when the provider refuses it, or once the pauses have summed up to backoff_max.
 // Errors: invalid_argument.
-Result<std::unique_ptr<Login>> make_oidc_login(runtime::Loop& loop, runtime::FileSystem& files,
-                                               TokenRequest request);
+Result<std::unique_ptr<Login>> make_oidc_login(runtime::Loop& loop, runtime::Network& network,
+                                               runtime::FileSystem& files, TokenRequest request);
 
 struct TokenRules {
     ProviderEndpoint keys;
@@ -52,7 +52,7 @@ struct TokenRules {
 // Keys are read at once, after each interval, and soon after a token has named an unknown one.
 // While the provider fails, the keys read last stay in use; before the first, every token is
 // refused. Errors: invalid_argument, and those of a file that cannot be used.
-Result<TokenValidator> make_oidc_validator(runtime::Loop& loop, runtime::FileSystem& files,
-                                           TokenRules rules);
+Result<TokenValidator> make_oidc_validator(runtime::Loop& loop, runtime::Network& network,
+                                           runtime::FileSystem& files, TokenRules rules);
 
 }  // namespace millrace::sasl

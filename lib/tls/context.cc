@@ -62,9 +62,10 @@ struct Suites {
     std::string tls13;
 };
 
-Result<Suites> translate_suites(const std::vector<std::string>& names) {
+Result<Suites> translate_suites(const Settings& settings) {
+    const std::vector<std::string>& names = settings.cipher_suites;
     if (names.empty()) {
-        return Suites{kSuitesOfTls12, kSuitesOfTls13};
+        return Suites{settings.has_older_suites ? "DEFAULT" : kSuitesOfTls12, kSuitesOfTls13};
     }
     Suites suites;
     for (const std::string& name : names) {
@@ -100,7 +101,7 @@ Status use_protocols(SSL_CTX* native, const Settings& settings) {
     const auto is_enabled = [&names = settings.protocols](std::string_view name) {
         return names.empty() || std::ranges::find(names, name) != names.end();
     };
-    const Suites suites = TRY(translate_suites(settings.cipher_suites));
+    const Suites suites = TRY(translate_suites(settings));
     const bool tls12 = is_enabled("TLSv1.2") && !suites.tls12.empty() &&
                        SSL_CTX_set_cipher_list(native, suites.tls12.c_str()) == 1;
     const bool tls13 = is_enabled("TLSv1.3") && !suites.tls13.empty() &&
@@ -275,11 +276,11 @@ Result<std::shared_ptr<const Context>> OpensslContext::make(const Settings& sett
     if (!settings.key_store.empty()) {
         TRY(about("key store", settings.key_store, context->use_key_store(files.key_store)));
     }
-    if (settings.trust_store.empty()) {
-        SSL_CTX_set_default_verify_paths(context->native());
-    } else {
+    if (!settings.trust_store.empty()) {
         TRY(about("trust store", settings.trust_store,
                   context->use_trust_store(files.trust_store)));
+    } else if (settings.server_name.empty() && !settings.accepts_any_server) {
+        SSL_CTX_set_default_verify_paths(context->native());
     }
     for (std::size_t i = 0; i < files.crls.size(); ++i) {
         TRY(about("revocation list", {.path = settings.crl_paths[i]},

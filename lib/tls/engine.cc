@@ -202,8 +202,10 @@ Engine::Engine(const Context& context, AnyServer) : Engine(context) {
 Engine::Engine(const Context& context, const runtime::Endpoint& server)
     : Engine(context, AnyServer{}) {
     x_server = server.to_string();
-    if (context.settings().verify_server_name) {
-        x_expected_host = server.host;
+    if (const Settings& settings = context.settings(); settings.accepts_any_server) {
+        SSL_set_verify(x_ssl.get(), SSL_VERIFY_NONE, nullptr);
+    } else if (settings.verify_server_name) {
+        x_expected_host = settings.server_name.empty() ? server.host : settings.server_name;
     }
     // RFC 6066: neither an address nor a trailing dot.
     std::string name = server.host.substr(0, server.host.find_last_not_of('.') + 1);

@@ -33,7 +33,8 @@ Result<BytesView> PlainQueue::take_chunk(Instant now) {
         const std::size_t count = std::min(room.size(), piece.size);
         if (!piece.file) {
             std::memcpy(room.data(), piece.memory().data() + piece.offset, count);
-        } else if (!piece.file->prepare_to_send(piece.offset, count, now)) {
+        } else if (const runtime::ReadPermit permit(*piece.file);
+                   !piece.file->prepare_to_send(piece.offset, count, now)) {
             break;
         } else if (TRY(piece.file->read_at(piece.offset, room.first(count))) != count) {
             return fail(Errc::io_error, "a file ends before the part that is to be sent");

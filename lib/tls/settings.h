@@ -41,6 +41,11 @@ struct Settings {
     // A server leaves sending to the kernel (kTLS) from the first long stretch of a file on, where the kernel and the stream below
     // can do that. Such a connection is closed in order when its peer asks for a KeyUpdate or for renegotiation.
     bool kernel_sends = false;
+    // What the certificate must name, if a client checks names. Empty: the host that it connected to.
+    std::string server_name{};
+    bool accepts_any_server = false;  // a client checks neither the chain nor the name
+    // Without cipher_suites, TLS 1.2 has all default suites of OpenSSL, which old web servers need.
+    bool has_older_suites = false;
 
     bool operator==(const Settings&) const = default;
 };

@@ -1,4 +1,4 @@
-// A trust store for those who speak TLS by other means, such as the HTTP client.
+// A trust store for those who need it as text, such as https_layer.
 #pragma once
 
 #include <string>
