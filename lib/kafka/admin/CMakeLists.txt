@@ -1,3 +1,3 @@
 set(MILLRACE_PRECOMPILED precompiled_protocols)
 list(APPEND MILLRACE_OPTIMISATION millrace_lightly_optimised)
-millrace_module(LINK lib_base lib_runtime lib_jobs lib_kafka lib_kafka_client)
+millrace_module(LINK lib_base lib_runtime lib_jobs lib_sasl lib_kafka lib_kafka_client)
