@@ -37,8 +37,11 @@ class File {
     }
     // Whether the page cache is known to have all of a range. It reads nothing.
     virtual bool is_cached(std::uint64_t /*offset*/, std::uint64_t /*size*/) { return false; }
-    // A stream calls this on its own thread before it sends a range of at most 1 MiB. False means
-    // that the range is being loaded in the background, and the stream must ask again shortly.
+    // See ReadPermit.
+    virtual bool begin_read() { return true; }
+    virtual void end_read() {}
+    // A stream asks for a ReadPermit and then calls this, before it sends a range of at most 1 MiB.
+    // False means that the range is being loaded, and the stream must ask again shortly.
     virtual bool prepare_to_send(std::uint64_t /*offset*/, std::uint64_t /*size*/,
                                  Instant /*now*/) {
         return true;
@@ -53,6 +56,25 @@ class File {
     virtual Result<std::uint64_t> size() = 0;
     // For sendfile; -1 when there is no descriptor (simulation).
     virtual int descriptor() const = 0;
+};
+
+// While it is granted, reading cached pages of the file waits for no lock, disk or server. Writes to
+// the file may wait for it, so it is held for one system call.
+class ReadPermit {
+ public:
+    explicit ReadPermit(File& file) : x_file(file.begin_read() ? &file : nullptr) {}
+    ~ReadPermit() {
+        if (is_granted()) {
+            x_file->end_read();
+        }
+    }
+    ReadPermit(const ReadPermit&) = delete;
+    ReadPermit& operator=(const ReadPermit&) = delete;
+
+    bool is_granted() const { return x_file != nullptr; }
+
+ private:
+    File* x_file;
 };
 
 struct DirectoryEntry {

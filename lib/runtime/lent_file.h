@@ -1,6 +1,7 @@
 // A range of a file that is on its way to a client. It is in the page cache when it is lent, but a
 // slow client can keep it waiting until it is evicted. A thread then loads it again, so that the
-// loop of the stream does not wait for the disk.
+// loop of the stream does not wait for the disk. If the file refuses a ReadPermit, a thread copies
+// the rest of the range into memory, piece by piece.
 #pragma once
 
 #include <cstdint>

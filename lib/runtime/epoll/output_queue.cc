@@ -79,19 +79,24 @@ Result<SendOutcome> OutputQueue::send(int socket, Instant now, std::size_t budge
         if (sent >= budget) {
             return SendOutcome::budget_spent;
         }
-        if (const Piece& first = x_pieces[x_first];
-            first.file != nullptr &&
-            !first.file->prepare_to_send(first.offset, std::min<std::uint64_t>(first.size, budget),
-                                         now)) {
-            return SendOutcome::loading;
-        }
-        if (x_pieces[x_first].file != nullptr && x_pieces[x_first].file->descriptor() < 0) {
-            TRY(load_file_piece());
-        }
         load_short_file_pieces(now);
-        const bool is_file = x_pieces[x_first].file != nullptr;
-        const std::size_t count =
-            is_file ? TRY(send_file(socket, budget)) : TRY(send_bytes(socket));
+        std::size_t count = 0;
+        if (const std::shared_ptr<File> file = x_pieces[x_first].file) {
+            const Piece& first = x_pieces[x_first];
+            const ReadPermit permit(*file);
+            const bool is_copied = file->descriptor() < 0;
+            const auto size = std::min<std::uint64_t>(first.size, is_copied ? kFilePiece : budget);
+            if (!file->prepare_to_send(first.offset, size, now)) {
+                return SendOutcome::loading;
+            }
+            if (is_copied) {
+                TRY(load_file_piece());
+                continue;
+            }
+            count = TRY(send_file(socket, budget));
+        } else {
+            count = TRY(send_bytes(socket));
+        }
         if (count == 0) {
             return SendOutcome::blocked;
         }
@@ -112,12 +117,16 @@ void OutputQueue::load_short_file_pieces(Instant now) {
         if (piece.file == nullptr) {
             continue;
         }
-        if (piece.size > kShortFilePiece || piece.file->descriptor() < 0 ||
-            !piece.file->prepare_to_send(piece.offset, piece.size, now)) {
+        if (piece.size > kShortFilePiece) {
+            return;
+        }
+        const std::shared_ptr<File> file = piece.file;
+        const ReadPermit permit(*file);
+        if (!file->prepare_to_send(piece.offset, piece.size, now) || file->descriptor() < 0) {
             return;
         }
         const SharedBuffer buffer(piece.size);
-        const ssize_t count = ::pread(piece.file->descriptor(), buffer.data(), piece.size,
+        const ssize_t count = ::pread(file->descriptor(), buffer.data(), piece.size,
                                       static_cast<off_t>(piece.offset));
         if (count != static_cast<ssize_t>(piece.size)) {
             return;

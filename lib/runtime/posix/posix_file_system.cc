@@ -18,6 +18,7 @@
 
 #include "lib/base/check.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/file_origins.h"
 #include "lib/runtime/file_rights.h"
 #include "lib/runtime/large_files.h"
 #include "lib/runtime/loop_monitor.h"
@@ -26,6 +27,7 @@
 #include "lib/runtime/posix/owned_descriptor.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/unshared_file.h"
+#include "lib/runtime/posix/write_gate.h"
 #include "lib/runtime/volume.h"
 
 namespace millrace::runtime {
@@ -92,10 +94,40 @@ void evict_tree(const std::string& directory) {
     }
 }
 
+// When a loop may read the cached pages of a file.
+enum class LoopReads : std::uint8_t { always, between_writes, never };
+
+// A read that updates the access time waits for the file system's journal, even with RWF_NOWAIT and
+// in sendfile. Linux grants O_NOATIME only to the file's owner. A network file system may ask its
+// server whether the cached pages are still valid.
+LoopReads prepare_loop_reads(int descriptor) {
+    const bool keeps_time = ::fcntl(descriptor, F_SETFL, O_NOATIME) == 0;
+    struct statfs info{};
+    if (::fstatfs(descriptor, &info) < 0 || (!keeps_time && (info.f_flags & ST_NOATIME) == 0)) {
+        return LoopReads::never;
+    }
+    switch (info.f_type) {
+        case EXT4_SUPER_MAGIC:
+        case BTRFS_SUPER_MAGIC:
+        case TMPFS_MAGIC:
+            return LoopReads::always;
+        case FUSE_SUPER_MAGIC:
+        case NFS_SUPER_MAGIC:
+        case SMB2_SUPER_MAGIC:
+        case CEPH_SUPER_MAGIC:
+            return LoopReads::never;
+        default:
+            return LoopReads::between_writes;
+    }
+}
+
 class PosixFile final : public File, public DirectWriter {
  public:
-    PosixFile(OwnedDescriptor descriptor, std::string path)
-        : x_descriptor(std::move(descriptor)), x_path(std::move(path)) {}
+    PosixFile(OwnedDescriptor descriptor, std::string path, LoopReads reads = LoopReads::never)
+        : x_descriptor(std::move(descriptor)),
+          x_path(std::move(path)),
+          x_loop_reads(reads),
+          x_gate(reads == LoopReads::between_writes ? std::make_unique<WriteGate>() : nullptr) {}
     ~PosixFile() override { note_blocking_call("close", x_path); }
     PosixFile(const PosixFile&) = delete;
     PosixFile& operator=(const PosixFile&) = delete;
@@ -121,10 +153,30 @@ class PosixFile final : public File, public DirectWriter {
 
     // A short count proves nothing: Linux 5.9 and 5.10 can return 0 before the end of the file.
     bool read_cached_at(std::uint64_t offset, std::span<std::byte> buffer) override {
-        const iovec into{buffer.data(), buffer.size()};
-        const ssize_t count =
-            ::preadv2(x_descriptor.get(), &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
-        return std::cmp_equal(count, buffer.size());
+        return x_loop_reads != LoopReads::never &&
+               std::cmp_equal(read_without_wait(offset, buffer), buffer.size());
+    }
+
+    // A rename or another process may hold the inode's lock too. A read behind the end tries it.
+    bool begin_read() override {
+        constexpr std::uint64_t kBehindEnd = std::uint64_t{1} << 40;
+        if (x_gate == nullptr) {
+            return x_loop_reads == LoopReads::always;
+        }
+        if (!x_gate->begin_read()) {
+            return false;
+        }
+        if (std::byte probe{}; read_without_wait(kBehindEnd, {&probe, 1}) < 0 && errno == EAGAIN) {
+            x_gate->end_read();
+            return false;
+        }
+        return true;
+    }
+
+    void end_read() override {
+        if (x_gate != nullptr) {
+            x_gate->end_read();
+        }
     }
 
     bool is_cached(std::uint64_t offset, std::uint64_t size) override {
@@ -132,7 +184,7 @@ class PosixFile final : public File, public DirectWriter {
     }
 
     Status write_at(std::uint64_t offset, BytesView bytes) override {
-        note_blocking_call("write", x_path);
+        const auto changing = begin_change("write");
         while (!bytes.empty()) {
             const ssize_t count = retry_interrupted([&] {
                 return ::pwrite(x_descriptor.get(), bytes.data(), bytes.size(),
@@ -165,7 +217,7 @@ class PosixFile final : public File, public DirectWriter {
     // O_DIRECT on the file's own descriptor would apply to its readers too. The link in /proc leads
     // to the same file, whatever has happened to its name.
     Result<bool> write_directly(std::uint64_t offset, BytesView bytes) override {
-        note_blocking_call("write", x_path);
+        const auto changing = begin_change("write");
         const std::string link = fmt::format("/proc/self/fd/{}", x_descriptor.get());
         const OwnedDescriptor direct(::open(link.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
         if (!direct.is_open()) {
@@ -193,7 +245,7 @@ class PosixFile final : public File, public DirectWriter {
     }
 
     Status truncate(std::uint64_t size) override {
-        note_blocking_call("truncate", x_path);
+        const auto changing = begin_change("truncate");
         const auto length = static_cast<off_t>(size);
         if (retry_interrupted([&] { return ::ftruncate(x_descriptor.get(), length); }) < 0) {
             return fail_file_errno(errno, "truncate", x_path);
@@ -213,6 +265,16 @@ class PosixFile final : public File, public DirectWriter {
     int descriptor() const override { return x_descriptor.get(); }
 
  private:
+    ssize_t read_without_wait(std::uint64_t offset, std::span<std::byte> buffer) const {
+        const iovec into{buffer.data(), buffer.size()};
+        return ::preadv2(x_descriptor.get(), &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    }
+
+    std::unique_lock<WriteGate> begin_change(const char* call) {
+        note_blocking_call(call, x_path);
+        return x_gate == nullptr ? std::unique_lock<WriteGate>() : std::unique_lock(*x_gate);
+    }
+
     // A write that fails with disk_full may be repeated. NFS also reports, only once, that earlier
     // writes were lost for lack of room, so there the error is as final as that of a sync.
     std::unexpected<Error> fail_to_write(int number) const {
@@ -226,11 +288,13 @@ class PosixFile final : public File, public DirectWriter {
 
     OwnedDescriptor x_descriptor;
     std::string x_path;
+    LoopReads x_loop_reads;
+    std::unique_ptr<WriteGate> x_gate;
     std::optional<bool> x_may_write_directly;  // only the file's one writer uses it
 };
 
 Status PosixFile::write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) {
-    note_blocking_call("write", x_path);
+    const auto changing = begin_change("write");
     std::size_t skip = 0;  // bytes of the first piece that are written already
     while (!pieces.empty()) {
         std::array<iovec, kPiecesPerWrite> vector{};
@@ -337,6 +401,7 @@ class PosixVolume final : public Volume {
 class PosixFileSystem final : public FileSystem,
                               public Volumes,
                               public DirectFiles,
+                              public FileOrigins,
                               public LargeFiles {
  public:
     Result<std::unique_ptr<File>> open_direct(const std::string& path,
@@ -368,10 +433,8 @@ class PosixFileSystem final : public FileSystem,
 
     Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
         OwnedDescriptor descriptor = TRY(open_descriptor(path, flags_of(mode)));
-        // A read that updates the access time waits for the file system's journal, even with
-        // RWF_NOWAIT and in sendfile. Linux grants this flag only to the file's owner.
-        (void)::fcntl(descriptor.get(), F_SETFL, O_NOATIME);
-        return std::make_unique<PosixFile>(std::move(descriptor), path);
+        const LoopReads reads = prepare_loop_reads(descriptor.get());
+        return std::make_unique<PosixFile>(std::move(descriptor), path, reads);
     }
 
     Result<bool> is_present(const std::string& path) override {
@@ -423,6 +486,15 @@ class PosixFileSystem final : public FileSystem,
             return fail_file_errno(error.value(), "remove", path);
         }
         return removed == 0 ? Status(fail_file_errno(ENOENT, "remove", path)) : Status();
+    }
+
+    bool is_copy(const std::string& path) override {
+        note_blocking_call("inspect", path);
+        struct statx info{};
+        return ::statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME | STATX_MTIME, &info) == 0 &&
+               (info.stx_mask & STATX_BTIME) != 0 &&
+               std::pair(info.stx_btime.tv_sec, info.stx_btime.tv_nsec) >
+                   std::pair(info.stx_mtime.tv_sec, info.stx_mtime.tv_nsec);
     }
 
     std::unique_ptr<File> take_large_file(const std::string& path,
