@@ -13,7 +13,7 @@ constexpr double kKeptFreeShare = 0.2;
 constexpr double kOtherBytesMax = 10e9;
 
 std::int64_t paused_at(const Space& space) {
-    return kafka::disk_bulk_mark(kafka::default_disk_reserve(space.total_bytes));
+    return kafka::disk_bulk_mark(kafka::disk_reserve(space.reserve_bytes, space.total_bytes));
 }
 
 // A broker puts a new replica into the directory with the fewest logs that is not short of space.

@@ -25,6 +25,7 @@ struct Space {
     std::int64_t log_bytes = 0;
     std::int64_t total_bytes = 0;  // with the files of other programs
     std::size_t log_count = 0;
+    std::int64_t reserve_bytes = -1;  // only Millrace reports it
 
     // The bytes that logs can have.
     double capacity() const { return static_cast<double>(free_bytes + log_bytes); }
