@@ -116,6 +116,20 @@ struct [[nodiscard]] Call {
         dispatch(client, std::move(envelope), std::move(receive));
     }
 
+    // For a caller that cannot wait as long as the client does. Errors: also timed_out.
+    void send_within(Duration patience, runtime::Loop& loop, ClusterClient& client, Then then) && {
+        const auto waiting = std::make_shared<Then>(std::move(then));
+        const auto timer = loop.run_after(patience, [weak = std::weak_ptr(waiting)] {
+            if (const auto late = weak.lock()) {
+                std::exchange(*late, [](const Result<T>&) {})(fail(Errc::timed_out, "no answer"));
+            }
+        });
+        std::move(*this).send(client, [&loop, timer, waiting](Result<T> result) {
+            loop.cancel(timer);
+            (*waiting)(std::move(result));
+        });
+    }
+
  private:
     Call with(auto& field, auto value) {
         field = std::move(value);
