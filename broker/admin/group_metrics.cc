@@ -1,6 +1,7 @@
 #include "broker/admin/group_metrics.h"
 
 #include <array>
+#include <map>
 
 namespace millrace::broker::server {
 namespace {
@@ -29,6 +30,28 @@ constexpr auto kGroupCounts = std::to_array<GroupCount>({
     {GroupType::share, "Empty"},
     {GroupType::share, "Stable"},
 });
+
+void write_rebalances(const group::RebalanceCounts& counts, const std::string& kafka_prefix,
+                      runtime::MetricText& out) {
+    std::map<GroupType, std::uint64_t> sums;
+    out.family("millrace_broker_group_rebalances_total",
+               "Rebalances of groups that have begun here, by their cause.");
+    for (const GroupType type : {GroupType::classic, GroupType::consumer, GroupType::share}) {
+        for (std::size_t cause = 0; cause < group::kCauseCount; ++cause) {
+            const std::uint64_t count = counts.begun.at(static_cast<std::size_t>(type)).at(cause);
+            sums[type] += count;
+            out.sample(runtime::label("protocol", name_of(type)) + "," +
+                           runtime::label("cause", name_of(static_cast<group::Cause>(cause))),
+                       count);
+        }
+    }
+    out.single(kafka_prefix + "group_completed_rebalance_count",
+               "Completed rebalances of classic groups.", counts.completed_classic);
+    out.single(kafka_prefix + "consumer_group_rebalance_count",
+               "Rebalances of groups with the consumer protocol.", sums[GroupType::consumer]);
+    out.single(kafka_prefix + "share_group_rebalance_count", "Rebalances of share groups.",
+               sums[GroupType::share]);
+}
 
 }  // namespace
 
@@ -70,6 +93,7 @@ void write_group_metrics(const group::Coordinator& groups, runtime::MetricText& 
     write_states(GroupType::consumer, "consumer_group_count",
                  "Groups with the consumer protocol, by state.");
     write_states(GroupType::share, "share_group_count", "Share groups, by state.");
+    write_rebalances(groups.rebalances(), prefix, out);
 }
 
 }  // namespace millrace::broker::server

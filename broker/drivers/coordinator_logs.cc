@@ -178,7 +178,7 @@ void CoordinatorLogs::continue_load(const std::shared_ptr<Load>& load) {
         return;
     }
     if (load->offset >= load->end) {
-        log_info("broker", "loaded {} records of {}", load->records, load->id.to_string());
+        log_debug("broker", "loaded {} records of {}", load->records, load->id.to_string());
         load->replay.on_end();
         return;
     }

@@ -1,5 +1,7 @@
 #include "broker/drivers/group_service.h"
 
+#include <algorithm>
+
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/kafka/record.h"
@@ -107,6 +109,8 @@ void GroupService::perform(std::vector<group::Effect> effects) {
             auto waiting = x_waiting.extract(respond->token.value());
             CHECK(!waiting.empty(), "a group request is answered twice");
             waiting.mapped()(respond->response);
+        } else if (auto* event = std::get_if<events::Event>(&effect)) {
+            x_replicas.surroundings().events.emit(std::move(*event));
         } else {
             append(std::get<group::Append>(effect));
         }
@@ -122,10 +126,14 @@ void GroupService::append(const group::Append& append) {
          .base_sequence = append.producer_id >= 0 ? 0 : kafka::kNoSequence,
          .transactional = append.producer_id >= 0});
     for (const group::GroupRecord& record : append.records) {
-        builder.add(
-            {.timestamp = append.timestamp.millis,
-             .key = BytesView(record.key),
-             .value = record.value ? std::optional(BytesView(*record.value)) : std::nullopt});
+        kafka::Record made{
+            .timestamp = append.timestamp.millis,
+            .key = BytesView(record.key),
+            .value = record.value ? std::optional(BytesView(*record.value)) : std::nullopt};
+        if (!record.topic_id.is_zero()) {
+            made.headers.push_back({group::kTopicIdHeader, BytesView(record.topic_id.bytes)});
+        }
+        builder.add(made);
     }
     x_logs.append(
         {std::string(kafka::kGroupTopic), kafka::PartitionId(append.partition)}, builder.build(),
@@ -170,11 +178,18 @@ Status GroupService::replay(std::int32_t partition, const kafka::BatchView& batc
         x_core.replay_marker(partition, marker.producer_id.value(), marker.commit);
         return {};
     }
+    kafka::Uuid topic_id;
+    for (const auto& [name, value] : record.headers) {
+        if (name == group::kTopicIdHeader && value && value->size() == topic_id.bytes.size()) {
+            std::ranges::copy(*value, topic_id.bytes.begin());
+        }
+    }
     return x_core.replay(partition, {.batch_offset = batch.base_offset().value(),
                                      .transactional = batch.is_transactional(),
                                      .producer_id = batch.producer_id().value(),
                                      .key = *record.key,
-                                     .value = record.value});
+                                     .value = record.value,
+                                     .topic_id = topic_id});
 }
 
 void GroupService::resign(std::int32_t partition, std::optional<std::int32_t> leader_epoch) {

@@ -254,19 +254,20 @@ void ShareService::finish(const std::string& group_id, const Change& state_chang
            });
 }
 
-void ShareService::delete_group(const std::string& group_id, GroupService::Reply reply) {
+void ShareService::delete_group(const std::string& group_id, const events::Asker& by,
+                                GroupService::Reply reply) {
     // At level 0 no share coordinator serves. The next lowering deletes what is left of their topic.
     if (!x_features.has(kafka::Feature::share)) {
         x_groups.perform(x_groups.core().delete_group(x_groups.expect(std::move(reply)), group_id,
-                                                      x_groups.moment()));
+                                                      x_groups.moment(), by));
         return;
     }
     Administration task{.group_id = group_id};
     task.choose = [](const group::ShareTopics& topics, const group::ClusterView& cluster) {
         return topics.all_of(topics.ids(), cluster);
     };
-    task.then = [this, group_id, reply = std::move(reply)](const group::StoredResponse& stored,
-                                                           const ShareStateChange& removal) {
+    task.then = [this, group_id, by, reply = std::move(reply)](const group::StoredResponse& stored,
+                                                               const ShareStateChange& removal) {
         ErrorCode error = stored.error;
         for (const ShareStateChange::Partition& item : removal.partitions) {
             error = error == ErrorCode::none ? item.error : error;
@@ -282,7 +283,7 @@ void ShareService::delete_group(const std::string& group_id, GroupService::Reply
             return;
         }
         x_groups.perform(
-            x_groups.core().delete_group(x_groups.expect(reply), group_id, x_groups.moment()));
+            x_groups.core().delete_group(x_groups.expect(reply), group_id, x_groups.moment(), by));
     };
     administer(std::move(task));
 }
@@ -351,7 +352,8 @@ void ShareService::clean_up() {
             [](group::ShareGroup& found, group::Step& now) { found.dismiss_members(now); },
             nullptr);
         const group::Token unheard = x_groups.expect([](const group::Response&) {});
-        x_groups.perform(x_groups.core().delete_group(unheard, id, x_groups.moment()));
+        x_groups.perform(x_groups.core().delete_group(unheard, id, x_groups.moment(),
+                                                      {"the lowering of share.version"}));
     }
 }
 

@@ -27,7 +27,7 @@ class ShareService {
     // For asking leaders where their partitions end.
     BrokerClients& leaders() { return x_leaders; }
 
-    // The request has passed ShareGroup::check.
+    // The request has passed check_share_request.
     void heartbeat(const kafka::ShareGroupHeartbeatRequest& request, const std::string& client_id,
                    const std::string& client_host,
                    std::function<void(kafka::ShareGroupHeartbeatResponse)> then);
@@ -44,7 +44,8 @@ class ShareService {
     };
     void administer(Administration task);
     // Deletes the state of a share group, and then the group.
-    void delete_group(const std::string& group_id, GroupService::Reply reply);
+    void delete_group(const std::string& group_id, const events::Asker& by,
+                      GroupService::Reply reply);
 
     // The controller has deleted these topics.
     void forget_topics(const std::set<kafka::Uuid>& topic_ids);

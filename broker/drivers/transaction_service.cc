@@ -89,6 +89,8 @@ void TransactionService::perform(txn::Effects effects) {
             waiting.mapped()(*respond);
         } else if (auto* markers = std::get_if<txn::WriteMarkers>(&effect)) {
             x_markers.send(std::move(*markers));
+        } else if (auto* event = std::get_if<events::Event>(&effect)) {
+            x_replicas.surroundings().events.emit(std::move(*event));
         } else {
             append(std::get<txn::Append>(effect));
         }
@@ -227,13 +229,7 @@ void TransactionService::stop() {
 }
 
 void TransactionService::abort_timed_out() {
-    txn::Effects aborts = x_core.abort_timed_out(x_loop.wall_now());
-    for (const auto& effect : aborts) {
-        log_info("txn",
-                 "aborting the transaction of {}: it has exceeded its transaction.timeout.ms",
-                 std::get<txn::Append>(effect).transactional_id);
-    }
-    perform(std::move(aborts));
+    perform(x_core.abort_timed_out(x_loop.wall_now()));
     after(x_config.values().transaction_timeout_check, [this] { abort_timed_out(); });
 }
 

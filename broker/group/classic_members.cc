@@ -79,6 +79,12 @@ ErrorCode check_classic_join(ConsumerRoster& roster, const JoinRequest& request,
     return bytes > kSubscriptionBytesMax ? ErrorCode::unknown_server_error : ErrorCode::none;
 }
 
+MemberChange arrival(const std::string& id, const JoinRequest& request) {
+    return {.member =
+                member_text(id, request.client_id, request.client_host, request.group_instance_id),
+            .reason = request.reason};
+}
+
 // The sender of a SyncGroup or a Heartbeat.
 Sender classic_sender(ConsumerRoster& roster, const HeartbeatRequest& request) {
     Sender sender = identify(roster, request.member_id, request.group_instance_id);
@@ -210,7 +216,8 @@ ClassicJoin join_as_classic(ConsumerGroup& group, const JoinRequest& request,
                                roster.classic_count() + 1 == group.size() &&
                                configs.may_downgrade && group.size() <= config.size_max;
 
-    ConsumerMember& member = group.admit(response.member_id, request.group_instance_id, step);
+    ConsumerMember& member = group.admit(response.member_id, request.group_instance_id,
+                                         arrival(response.member_id, request), step);
     MemberProfile profile = member.profile;
     profile.instance_id =
         request.group_instance_id ? request.group_instance_id : profile.instance_id;
@@ -302,7 +309,7 @@ LeaveResponse leave_as_classic(ConsumerGroup& group, const LeaveRequest& request
         }
         response.members.push_back(sender.refusal.error);
         if (!sender.refusal) {
-            group.remove_member(*sender.member, step);
+            group.remove_member(*sender.member, departure(leaving, request.by), step);
         }
     }
     return response;

@@ -233,4 +233,32 @@ ErrorCode check_member_fetch(const ConsumerRoster& roster, const FetchRequest& r
     return member->profile.classic ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
+std::string_view check_share_request(const kafka::ShareGroupHeartbeatRequest& request) {
+    const auto is_blank = [](std::string_view text) {
+        return std::ranges::all_of(text, [](unsigned char letter) { return letter <= ' '; });
+    };
+    if (is_blank(request.member_id)) {
+        return "MemberId can't be empty.";
+    }
+    if (is_blank(request.group_id)) {
+        return "GroupId can't be empty.";
+    }
+    if (request.rack_id && is_blank(*request.rack_id)) {
+        return "RackId can't be empty.";
+    }
+    if (request.member_epoch == 0 &&
+        (!request.subscribed_topic_names || request.subscribed_topic_names->empty())) {
+        return "SubscribedTopicNames must be set in first request.";
+    }
+    std::size_t bytes = 0;
+    for (std::size_t i = 0;
+         request.subscribed_topic_names && i < request.subscribed_topic_names->size(); ++i) {
+        bytes += (*request.subscribed_topic_names)[i].size() + 2;
+    }
+    if (bytes > kSubscriptionBytesMax) {
+        return "SubscribedTopicNames is too large to be stored. Subscribe to fewer topics.";
+    }
+    return request.member_epoch < kLeaveEpoch ? "MemberEpoch is invalid." : "";
+}
+
 }  // namespace millrace::broker::group

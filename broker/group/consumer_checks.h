@@ -47,4 +47,7 @@ ErrorCode check_member_commit(const ConsumerRoster& roster, const CommitRequest&
                               bool transactional, const ClusterView& cluster);
 ErrorCode check_member_fetch(const ConsumerRoster& roster, const FetchRequest& request);
 
+// Why a request is invalid whatever the state of its group; empty if it is valid.
+std::string_view check_share_request(const kafka::ShareGroupHeartbeatRequest& request);
+
 }  // namespace millrace::broker::group

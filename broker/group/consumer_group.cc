@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "broker/group/consumer_checks.h"
-#include "lib/base/limited_log.h"
+#include "lib/base/log.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::group {
@@ -55,6 +55,11 @@ kafka::ConsumerGroupAssignment described_assignment(const Assignment& assignment
     return described;
 }
 
+std::string consumer_text(const ConsumerMember& member) {
+    const MemberProfile& profile = member.profile;
+    return member_text(member.id, profile.client_id, profile.client_host, profile.instance_id);
+}
+
 }  // namespace
 
 bool ConsumerGroup::is_stable() const {
@@ -93,11 +98,15 @@ ConsumerHeartbeatResponse ConsumerGroup::heartbeat(const ConsumerHeartbeat& hear
         return {sender.refusal.error, std::move(sender.refusal.message)};
     }
     const bool joins = request.member_epoch == 0;
-    ConsumerMember& member =
-        !joins ? *sender.member
-               : admit(request.member_id.empty() ? kafka::Uuid::make(step.random).to_string()
-                                                 : request.member_id,
-                       request.instance_id, step);
+    if (joins) {
+        const std::string id = request.member_id.empty()
+                                   ? kafka::Uuid::make(step.random).to_string()
+                                   : request.member_id;
+        const std::string text =
+            member_text(id, heartbeat.client_id, heartbeat.client_host, request.instance_id);
+        sender.member = &admit(id, request.instance_id, {.member = text}, step);
+    }
+    ConsumerMember& member = *sender.member;
     // A classic member that changes its protocol owes no JoinGroup or SyncGroup any more.
     if (member.profile.classic && member.current.revoking.empty()) {
         member.rebalance_deadline.reset();
@@ -145,23 +154,31 @@ ConsumerHeartbeatResponse ConsumerGroup::leave(const kafka::ConsumerGroupHeartbe
         }
         x_roster.set_current(member, std::move(next), step);
         member.rebalance_deadline.reset();
+        step.events.push_back(static_member_left(x_roster.group_id(), consumer_text(member)));
     } else {
-        remove_member(member, step);
+        remove_member(member, {Cause::left}, step);
     }
     return {.member_id = request.member_id, .member_epoch = request.member_epoch};
 }
 
 ConsumerMember& ConsumerGroup::admit(const std::string& member_id,
-                                     const std::optional<std::string>& instance_id, Step& step) {
+                                     const std::optional<std::string>& instance_id,
+                                     MemberChange change, Step& step) {
     ConsumerMember* known = x_roster.find(member_id);
     ConsumerMember* holder = x_roster.find_static(instance_id);
     if (holder == nullptr || (holder == known && holder->current.epoch != kStaticLeaveEpoch)) {
+        if (known == nullptr) {
+            change.cause = Cause::joined;
+            step.changes.push_back(std::move(change));
+        }
         return known != nullptr ? *known : x_roster.add(member_id, step);
     }
     if (known != nullptr && known != holder) {
-        remove_member(*known, step);
+        remove_member(*known, {Cause::left}, step);
         raise_epoch(step);
     }
+    change.cause = Cause::replaced;
+    step.changes.push_back(std::move(change));
     return x_roster.replace(*holder, member_id, step);
 }
 
@@ -176,6 +193,9 @@ void ConsumerGroup::update(ConsumerMember& member, MemberProfile profile,
         const std::string& assignor_before = assignor(step.cluster.configs());
         x_roster.set_metadata(member, std::move(profile), std::move(subscription), step);
         raises = raises || assignor(step.cluster.configs()) != assignor_before;
+    }
+    if (raises && step.changes.empty()) {
+        step.changes.push_back({Cause::subscription, consumer_text(member)});
     }
     const std::uint64_t version = step.cluster.topics_version();
     if (std::exchange(x_checked_version, version) != version) {
@@ -221,11 +241,21 @@ void ConsumerGroup::raise_epoch(Step& step) {
         x_resolution.reset();
     }
     write_epoch(step);
+    report_rebalance(x_roster.group_id(), type(), step);
+    x_is_rebalancing = true;
     if (size() == 0) {
         // The empty target is up to date, and the next member need not wait for the interval.
         x_assignment_epoch = x_epoch;
         x_assigned_at.millis = 0;
         write_assignment_epoch(step);
+        report_if_stable(step);
+    }
+}
+
+void ConsumerGroup::report_if_stable(Step& step) {
+    if (x_is_rebalancing && is_stable()) {
+        x_is_rebalancing = false;
+        report_rebalance_end(x_roster.group_id(), type(), x_epoch, size(), step);
     }
 }
 
@@ -319,10 +349,13 @@ bool ConsumerGroup::reconcile_member(ConsumerMember& member, const OwnedPartitio
     if (member.current.state == MemberState::unrevoked) {
         start_rebalance_timer(member, step);
     }
+    report_if_stable(step);
     return has_changed;
 }
 
-void ConsumerGroup::remove_member(ConsumerMember& member, Step& step) {
+void ConsumerGroup::remove_member(ConsumerMember& member, MemberChange why, Step& step) {
+    why.member = consumer_text(member);
+    step.changes.push_back(std::move(why));
     x_roster.remove(member, step);
     x_has_removals = true;
 }
@@ -373,15 +406,10 @@ void ConsumerGroup::expire(Step& step) {
             wake_by(std::max(deadline, step.at.now + kExpirySearchPause));
         }
     }
-    if (!expired.empty()) {
-        const bool is_silent = expired[0]->session_deadline <= step.at.now;
-        log_limited(LogLevel::info, "group", step.at.now,
-                    "group {:.200}: member {:.200} is removed after its {} timeout{}",
-                    x_roster.group_id(), expired[0]->id, is_silent ? "session" : "rebalance",
-                    expired.size() > 1 ? fmt::format(", and {} more", expired.size() - 1) : "");
-    }
     for (ConsumerMember* member : expired) {
-        remove_member(*member, step);
+        const bool is_silent = member->session_deadline <= step.at.now;
+        remove_member(*member, {is_silent ? Cause::session_timeout : Cause::rebalance_timeout},
+                      step);
     }
 }
 
@@ -389,7 +417,7 @@ void ConsumerGroup::expire(Step& step) {
 void ConsumerGroup::on_record_too_large(const ModernKey& key, Step& step) {
     ConsumerMember* member = key.type == kConsumerRegexRecord ? nullptr : x_roster.find(key.name);
     if (member != nullptr) {
-        remove_member(*member, step);
+        remove_member(*member, {Cause::too_large}, step);
     }
 }
 
@@ -464,6 +492,7 @@ void ConsumerGroup::restore(const StoredRecords& records, Step& step) {
     x_epoch = std::max(x_epoch, x_assignment_epoch);
     x_is_target_unchecked = true;
     x_is_load_unconfirmed = true;
+    x_is_rebalancing = !is_stable();
 }
 
 // Kafka's loader demands this order.

@@ -57,8 +57,10 @@ class ConsumerGroup final : public ModernGroup {
     // The steps that a heartbeat and a classic member's requests have in common.
 
     // Returns the member that joins: a new one, a known one, or a static one under its new id.
+    // `change` names the sender, and gets its cause here.
     ConsumerMember& admit(const std::string& member_id,
-                          const std::optional<std::string>& instance_id, Step& step);
+                          const std::optional<std::string>& instance_id, MemberChange change,
+                          Step& step);
     // Stores what has changed, and raises the group epoch if that or the topics call for it.
     void update(ConsumerMember& member, MemberProfile profile,
                 std::optional<Subscription> subscription, Step& step);
@@ -67,7 +69,7 @@ class ConsumerGroup final : public ModernGroup {
     // Moves the member toward its target. True if its assigned partitions have changed.
     bool reconcile_member(ConsumerMember& member, const OwnedPartitions& owned,
                           bool has_subscription_changed, Step& step);
-    void remove_member(ConsumerMember& member, Step& step);
+    void remove_member(ConsumerMember& member, MemberChange why, Step& step);
     // A step that has removed members must end with raise_epoch, or with a downgrade.
     bool has_removals() const { return x_has_removals; }
     void raise_epoch(Step& step);
@@ -83,6 +85,7 @@ class ConsumerGroup final : public ModernGroup {
     ConsumerHeartbeatResponse leave(const kafka::ConsumerGroupHeartbeatRequest& request,
                                     Step& step);
     bool is_target_complete(const ClusterView& cluster);
+    void report_if_stable(Step& step);
     void write_epoch(Step& step);
     void write_assignment_epoch(Step& step) const;
     Status restore_epoch(const ModernKey& key, BytesView value);
@@ -97,6 +100,7 @@ class ConsumerGroup final : public ModernGroup {
     std::optional<std::uint64_t> x_checked_version;  // the topics_version of the last hash
     bool x_is_target_unchecked = false;  // it comes from the log or from a classic leader
     bool x_is_load_unconfirmed = false;
+    bool x_is_rebalancing = false;  // its end has not been reported
     bool x_has_removals = false;
     std::optional<Instant> x_wake;
 

@@ -50,8 +50,12 @@ ErrorCode commit_error(ErrorCode error) {
                               .too_large = ErrorCode::invalid_commit_offset_size});
 }
 
-// For a commit with a generation, to a group that is gone. Kafka 3.9 and Kafka 4 differ here.
-ErrorCode missing_group_error(const CommitRequest& request, bool transactional, bool is_kafka_4) {
+// For a commit with a generation, to a group that is gone. Kafka 3.9 and Kafka 4 differ here,
+// and classic consumers know only the errors of 3.9. Their ids end with a dash and a UUID.
+ErrorCode missing_group_error(const CommitRequest& request, bool transactional, bool has_level) {
+    constexpr std::size_t kSuffix = 37;
+    const std::string& id = request.member_id;
+    const bool is_kafka_4 = has_level && (id.size() < kSuffix || id[id.size() - kSuffix] != '-');
     if (request.knows_member_epochs && (is_kafka_4 || transactional)) {
         return ErrorCode::group_id_not_found;
     }
@@ -365,6 +369,9 @@ void Coordinator::store_commit(Token token, const CommitRequest& request, Append
             continue;
         }
         pending.errors.push_back(ErrorCode::none);
+        if (auto reset = reset_by(request, each, group)) {
+            pending.resets.push_back(std::move(*reset));
+        }
         OffsetValue value;
         value.offset = each.offset;
         value.leader_epoch = each.leader_epoch;
@@ -375,14 +382,14 @@ void Coordinator::store_commit(Token token, const CommitRequest& request, Append
         } else if (x_cluster.has_consumer_groups()) {
             value.topic_id = x_cluster.topic(each.at.topic).value_or(TopicFacts{}).id;
         }
-        append.records.push_back(
-            {encode_offset_key({group.id(), each.at}), encode_offset_value(value)});
+        append.records.push_back(offset_record({group.id(), each.at}, value, group.type()));
         pending.staged.insert_or_assign(each.at, std::move(value));
     }
     if (pending.staged.empty()) {
         x_out.respond(token, CommitResponse{std::move(pending.errors)});
         return;
     }
+    group.has_outside_commits = request.generation < 0;
     group.offsets().stage(append.producer_id, pending.staged);
     const Ticket ticket = x_out.append(std::move(append));
     x_pending.emplace(ticket, Pending{group.id(), std::move(pending)});
@@ -466,6 +473,9 @@ std::vector<Effect> Coordinator::appended(Ticket ticket, ErrorCode error, std::i
     const auto group = x_groups.find(pending.group_id);
     Step now = step(at);
     if (auto* commit = std::get_if<PendingCommit>(&pending.what)) {
+        if (error == ErrorCode::none) {
+            now.events = std::move(commit->resets);
+        }
         commit_appended(pending.group_id, std::move(*commit), error, base_offset);
     } else if (auto* deletion = std::get_if<PendingDeletion>(&pending.what)) {
         if (deletion->token && error != ErrorCode::none) {

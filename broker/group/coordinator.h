@@ -45,6 +45,7 @@ struct LoadedRecord {
     std::int64_t producer_id = -1;  // of a transactional batch
     BytesView key;
     std::optional<BytesView> value;  // nullopt: a tombstone
+    kafka::Uuid topic_id = {};       // from the header kTopicIdHeader
 };
 
 struct GroupSummary {
@@ -99,7 +100,8 @@ class Coordinator {
     std::vector<Effect> commit(Token token, const CommitRequest& request, Moment at);
     std::vector<Effect> commit_transactional(Token token, const TransactionalCommitRequest& request,
                                              Moment at);
-    std::vector<Effect> delete_group(Token token, const std::string& group_id, Moment at);
+    std::vector<Effect> delete_group(Token token, const std::string& group_id, Moment at,
+                                     const events::Asker& by = {});
     std::vector<Effect> delete_offsets(Token token, const DeleteOffsetsRequest& request, Moment at);
 
     struct HeartbeatOutcome {
@@ -151,6 +153,7 @@ class Coordinator {
     std::vector<Effect> expire(Moment at);
 
     std::size_t group_count() const { return x_groups.size(); }
+    const RebalanceCounts& rebalances() const { return x_out.rebalances; }
     // In the order of the ids.
     void for_each_group(const std::function<void(const GroupSummary&)>& visit) const;
     std::optional<std::string> invariants() const;
@@ -172,12 +175,14 @@ class Coordinator {
         std::vector<ErrorCode> errors;  // of each offset asked, before the append
         Offsets::Staged staged;
         std::int64_t producer_id = -1;
+        std::vector<events::Event> resets = {};  // reported when the append succeeds
     };
     struct PendingStore {};  // the membership knows what for
     struct PendingQueue {};  // a batch of the group's WriteQueue
     struct PendingDeletion {
         std::optional<Token> token;  // nullopt: nobody waits
         Response response;           // when the append succeeds
+        Removal removal;
     };
     struct Pending {
         std::string group_id;

@@ -117,6 +117,7 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
     offsets.erase(*offset);
     if (record.value) {
         OffsetValue value = TRY(decode_offset_value(*record.value));
+        value.topic_id = value.topic_id.is_zero() ? record.topic_id : value.topic_id;
         offsets.emplace(*offset, CommittedOffset{std::move(value), record.batch_offset});
     } else if (!record.transactional) {
         // As in Kafka 4 and after compaction, a later commit marker does not bring the offset back.
@@ -255,6 +256,8 @@ std::vector<Effect> Coordinator::finish(const std::string& group_id, Step& step)
             x_share_limits.count(group_id, share->topics().partition_count());
         }
     }
+    report_members(group_id, step);
+    std::ranges::move(step.events, std::back_inserter(effects));
     return effects;
 }
 
@@ -359,7 +362,8 @@ std::vector<Effect> Coordinator::unload(std::int32_t partition, std::optional<st
     return x_out.take();
 }
 
-std::vector<Effect> Coordinator::delete_group(Token token, const std::string& group_id, Moment at) {
+std::vector<Effect> Coordinator::delete_group(Token token, const std::string& group_id, Moment at,
+                                              const events::Asker& by) {
     ErrorCode error = check_group(group_id, true);
     const auto group = x_groups.find(group_id);
     if (error == ErrorCode::none && group == x_groups.end()) {
@@ -372,7 +376,8 @@ std::vector<Effect> Coordinator::delete_group(Token token, const std::string& gr
         return x_out.take();
     }
     const std::vector<TopicPartition> removed = group->second.offsets().remove_all();
-    return delete_with_tombstones(group, removed, {token, DeleteGroupResponse{}}, true, at);
+    return delete_with_tombstones(group, removed, {token, DeleteGroupResponse{}, {.by = by}}, true,
+                                  at);
 }
 
 std::vector<Effect> Coordinator::delete_offsets(Token token, const DeleteOffsetsRequest& request,
@@ -408,7 +413,7 @@ std::vector<Effect> Coordinator::delete_offsets(Token token, const DeleteOffsets
         return x_out.take();
     }
     const std::vector<TopicPartition> removed = group->second.offsets().remove(eligible);
-    return delete_with_tombstones(group, removed, {token, std::move(response)},
+    return delete_with_tombstones(group, removed, {token, std::move(response), {.by = request.by}},
                                   group->second.type() == GroupType::classic, at);
 }
 
@@ -421,15 +426,17 @@ std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
     append.partition = partition_of(group->first);
     append.timestamp = at.wall;
     append.is_deletion = true;
+    Step now = step(at);
     for (const TopicPartition& each : offsets) {
+        now.events.push_back(offset_deleted(group->first, each, pending.removal));
         append.records.push_back({encode_offset_key({group->first, each}), std::nullopt});
     }
     const std::string group_id = group->first;
     for (const auto& [producer_id, dropped] : group->second.offsets().take_dropped()) {
         warn_of_dropped_offset(group_id, dropped, producer_id);
     }
-    Step now = step(at);
     if (may_remove_group && group->second.is_empty() && !group->second.offsets().any()) {
+        now.events.push_back(group_deleted(group_id, pending.removal));
         // Generation 0 never wrote a metadata record: the group stored offsets only.
         if (const ModernGroup* modern = group->second.modern()) {
             modern->write_tombstones(now);
@@ -471,8 +478,8 @@ std::vector<Effect> Coordinator::delete_offsets_of(Groups::iterator group,
     if (removed.empty()) {
         return {};
     }
-    return delete_with_tombstones(group, removed, {}, group->second.type() == GroupType::classic,
-                                  at);
+    return delete_with_tombstones(group, removed, {.removal = {Removal::topic_deleted}},
+                                  group->second.type() == GroupType::classic, at);
 }
 
 void Coordinator::end_transaction(std::int32_t partition, std::int64_t producer_id, bool commit) {
@@ -499,7 +506,8 @@ std::vector<Effect> Coordinator::expire_offsets(Moment at) {
         const std::vector<TopicPartition> removed =
             offsets.remove_expired(*rule, at.wall, to_millis(x_config.offsets_retention));
         if (!removed.empty() || (group->second.is_empty() && !offsets.any())) {
-            append_effects(effects, delete_with_tombstones(group, removed, {}, true, at));
+            append_effects(effects, delete_with_tombstones(
+                                        group, removed, {.removal = {Removal::expired}}, true, at));
         }
     }
     return effects;

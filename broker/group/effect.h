@@ -21,6 +21,7 @@ Response with_error(Response response, ErrorCode error);
 struct GroupRecord {
     Bytes key;
     std::optional<Bytes> value;
+    kafka::Uuid topic_id = {};  // unless it is zero, it goes into the header kTopicIdHeader
 };
 
 struct Respond {
@@ -41,7 +42,7 @@ struct Append {
     bool is_deletion = false;
 };
 
-using Effect = std::variant<Respond, Append>;
+using Effect = std::variant<Respond, Append, events::Event>;
 
 void append_effects(std::vector<Effect>& to, std::vector<Effect> more);
 

@@ -153,6 +153,9 @@ ConsumerHeartbeatResponse Group::upgrade(const ConsumerHeartbeat& heartbeat, boo
         step.records.clear();
         return response;
     }
+    if (!is_new) {
+        report_conversion(x_id, GroupType::consumer, step);
+    }
     x_classic->unload(ErrorCode::rebalance_in_progress, step);
     x_classic.reset();
     x_modern = std::move(next);
@@ -161,6 +164,7 @@ ConsumerHeartbeatResponse Group::upgrade(const ConsumerHeartbeat& heartbeat, boo
 
 void Group::downgrade(bool needs_rebalance, Step& step) {
     const ConsumerGroup& from = *consumer();
+    report_conversion(x_id, GroupType::classic, step);
     from.write_tombstones(step);
     x_classic.emplace(x_id, x_partition, x_config, from.epoch(),
                       export_classic_members(from, step.cluster), step.at.wall);
@@ -168,6 +172,7 @@ void Group::downgrade(bool needs_rebalance, Step& step) {
     step.records.push_back(x_classic->record(nullptr));
     x_classic->start_sessions(step);
     if (needs_rebalance) {
+        step.changes.push_back({Cause::converted});
         x_classic->maybe_prepare(step);
     }
 }
@@ -191,13 +196,14 @@ void Group::force_classic(Step& step) {
     for (auto entry = members.begin(); entry != members.end();) {
         ConsumerMember& member = (entry++)->second;
         if (!member.profile.classic) {
-            group.remove_member(member, step);
+            group.remove_member(member, {Cause::level_lowered}, step);
         }
     }
     if (has_only_classic_members(group)) {
         downgrade(group.has_removals() || !group.is_stable() || !step.cluster.knows_topics(), step);
         return;
     }
+    report_conversion(x_id, GroupType::classic, step);
     group.write_tombstones(step);
     x_modern.reset();
     x_classic.emplace(x_id, x_partition, x_config, step.at.wall);

@@ -73,6 +73,7 @@ class Group {
     std::optional<Instant> filed;   // the deadline under which the coordinator has filed the group
     std::size_t counted_bytes = 0;  // its share of the coordinator's sum of subscriptions
     Instant busy_until{};           // until then its appends linger
+    bool has_outside_commits = false;  // the last commit came from no member
 
  private:
     ConsumerHeartbeatResponse upgrade(const ConsumerHeartbeat& heartbeat, bool is_new, Step& step);

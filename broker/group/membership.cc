@@ -91,6 +91,7 @@ void Membership::start_sessions(Step& step) {
         expect_heartbeat(member, member.session_timeout, step);
     }
     if (x_roster.size() > x_config.size_max) {
+        step.changes.push_back({Cause::too_large});
         maybe_prepare(step);
     }
 }
@@ -175,12 +176,12 @@ LeaveResponse Membership::leave(const LeaveRequest& request, Step& step) {
     LeaveResponse response;
     response.members.reserve(request.members.size());
     for (const LeavingMember& leaving : request.members) {
-        response.members.push_back(leave_one(leaving, step));
+        response.members.push_back(leave_one(leaving, request.by, step));
     }
     return response;
 }
 
-ErrorCode Membership::leave_one(const LeavingMember& leaving, Step& step) {
+ErrorCode Membership::leave_one(const LeavingMember& leaving, const events::Asker& by, Step& step) {
     if (leaving.member_id.empty()) {
         // An administrator removes a static member whose id he does not know.
         const std::string* owner = leaving.group_instance_id
@@ -189,7 +190,7 @@ ErrorCode Membership::leave_one(const LeavingMember& leaving, Step& step) {
         if (owner == nullptr) {
             return ErrorCode::unknown_member_id;
         }
-        remove_member(std::string(*owner), step);
+        remove_member(std::string(*owner), departure(leaving, by), step);
         return ErrorCode::none;
     }
     if (x_roster.pending().erase(leaving.member_id) > 0) {
@@ -198,14 +199,14 @@ ErrorCode Membership::leave_one(const LeavingMember& leaving, Step& step) {
     }
     const ErrorCode error = check_member(leaving.member_id, leaving.group_instance_id);
     if (error == ErrorCode::none) {
-        remove_member(leaving.member_id, step);
+        remove_member(leaving.member_id, departure(leaving, by), step);
     }
     return error;
 }
 
 // Removes a member and lets the group go on without it.
-void Membership::remove_member(const std::string& member_id, Step& step) {
-    drop(member_id, ErrorCode::unknown_member_id, step);
+void Membership::remove_member(const std::string& member_id, MemberChange why, Step& step) {
+    drop(member_id, std::move(why), step);
     if (x_state == GroupState::preparing_rebalance) {
         try_complete_join(step);
     } else {
@@ -213,9 +214,18 @@ void Membership::remove_member(const std::string& member_id, Step& step) {
     }
 }
 
-// Takes a member out of the lists. Requests that wait in its name end with the error.
-void Membership::drop(const std::string& member_id, ErrorCode error, Step& step) {
+void Membership::note(const Member& member, MemberChange change, Step& step) {
+    change.member =
+        member_text(member.id, member.client_id, member.client_host, member.instance_id);
+    step.changes.push_back(std::move(change));
+}
+
+// Takes a member out of the lists. Requests that wait in its name end with an error.
+void Membership::drop(const std::string& member_id, MemberChange why, Step& step) {
     if (Member* member = x_roster.find(member_id)) {
+        const ErrorCode error = why.cause == Cause::too_large ? ErrorCode::group_max_size_reached
+                                                              : ErrorCode::unknown_member_id;
+        note(*member, std::move(why), step);
         JoinResponse response;
         response.error = error;
         answer_join(*member, std::move(response), step);

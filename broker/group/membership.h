@@ -120,9 +120,10 @@ class Membership {
 
     ErrorCode check_member(const std::string& member_id,
                            const std::optional<std::string>& instance_id) const;
-    ErrorCode leave_one(const LeavingMember& leaving, Step& step);
-    void remove_member(const std::string& member_id, Step& step);
-    void drop(const std::string& member_id, ErrorCode error, Step& step);
+    ErrorCode leave_one(const LeavingMember& leaving, const events::Asker& by, Step& step);
+    void remove_member(const std::string& member_id, MemberChange why, Step& step);
+    void drop(const std::string& member_id, MemberChange why, Step& step);
+    static void note(const Member& member, MemberChange change, Step& step);
     void expect_heartbeat(Member& member, Duration within, Step& step);
     void sync_now(Token token, Member& member, const SyncRequest& request, Step& step);
     void move_to(GroupState state, Step& step);

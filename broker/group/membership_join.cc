@@ -44,7 +44,7 @@ ErrorCode Membership::check_join(const JoinRequest& request, Step& step) {
     const bool asks_for_id =
         request.member_id.empty() && request.require_known_member_id && !request.group_instance_id;
     if (!accepted || (asks_for_id && x_roster.pending().size() >= x_config.pending_max)) {
-        drop(request.member_id, ErrorCode::group_max_size_reached, step);
+        drop(request.member_id, {Cause::too_large}, step);
         return ErrorCode::group_max_size_reached;
     }
     const bool fits =
@@ -182,6 +182,7 @@ void Membership::add_member(Token token, std::string id, const JoinRequest& requ
     member.protocols = request.protocols;
     member.is_new = true;
     Member& added = x_roster.add(std::move(member));
+    note(added, {Cause::joined, "", request.reason}, step);
     x_roster.await_join(added, token);
     expect_heartbeat(added, kNewMemberJoinTimeout, step);
     maybe_prepare(step);
@@ -189,6 +190,10 @@ void Membership::add_member(Token token, std::string id, const JoinRequest& requ
 
 void Membership::update_member(Token token, Member& member, const JoinRequest& request,
                                Step& step) {
+    if (x_state != GroupState::preparing_rebalance) {
+        const bool is_same = member.protocols == request.protocols;
+        note(member, {is_same ? Cause::rejoined : Cause::subscription, "", request.reason}, step);
+    }
     // The same member asks on a second connection: the first one has no reader any more, but must not wait for ever.
     answer_join(member, refused(ErrorCode::rebalance_in_progress, member.id), step);
     if (const std::optional<Token> waiting = std::exchange(member.awaiting_sync, std::nullopt)) {
@@ -222,6 +227,10 @@ void Membership::replace_static(Token token, const std::string& new_id, const Jo
         x_pending_sync.insert(new_id);
     }
     Member& member = x_roster.replace_static(old_id, new_id);
+    step.changes.push_back(
+        {Cause::replaced,
+         member_text(new_id, request.client_id, request.client_host, member.instance_id),
+         request.reason});
     x_roster.set_protocols(member, request.protocols);
     member.rebalance_timeout = request.rebalance_timeout;
     member.session_timeout = request.session_timeout;

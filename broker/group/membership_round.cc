@@ -14,6 +14,7 @@ void Membership::maybe_prepare(Step& step) {
 }
 
 void Membership::prepare(Step& step) {
+    report_rebalance(x_group_id, GroupType::classic, step);
     if (x_state == GroupState::completing_rebalance) {
         for (auto& [id, member] : x_roster.members()) {
             member.assignment.clear();
@@ -74,7 +75,7 @@ void Membership::complete_join(Step& step) {
         }
     }
     for (const std::string& id : missing) {
-        drop(id, ErrorCode::unknown_member_id, step);
+        drop(id, {Cause::rebalance_timeout}, step);
     }
     if (!x_roster.elect_joined_leader() && !x_roster.empty()) {
         // Static members only, and none came back. They stay until their sessions end.
@@ -94,9 +95,11 @@ void Membership::next_generation(Step& step) {
         x_roster.restore_leader(std::nullopt);
         compute_topics();
         move_to(GroupState::empty, step);
+        report_rebalance_end(x_group_id, GroupType::classic, x_generation, 0, step);
         (void)store(nullptr, step);
         return;
     }
+    report_members(x_group_id, step);  // they are not the cause of the next rebalance
     x_protocol_name = x_roster.select_protocol();
     compute_topics();
     move_to(GroupState::completing_rebalance, step);
@@ -117,7 +120,7 @@ void Membership::on_sync_deadline(Step& step) {
         return;
     }
     for (const std::string& id : late) {
-        drop(id, ErrorCode::unknown_member_id, step);
+        drop(id, {Cause::rebalance_timeout}, step);
     }
     prepare(step);
 }
@@ -126,6 +129,7 @@ void Membership::hand_out_assignments(Step& step) {
     x_hand_out_deadline.reset();
     propagate(ErrorCode::none, step);
     move_to(GroupState::stable, step);
+    report_rebalance_end(x_group_id, GroupType::classic, x_generation, x_roster.size(), step);
 }
 
 // Ends the wait of everybody who has synced: with the assignments, or with the error.
@@ -200,6 +204,7 @@ void Membership::finish_assignment(StoredAssignment stored, ErrorCode error, Ste
         return;
     }
     if (error != ErrorCode::none) {
+        step.changes.push_back({Cause::write_failed});
         propagate(error, step);
         prepare(step);
         return;
@@ -258,7 +263,7 @@ void Membership::expire_members(Step& step) {
         // The removal before may have let the rest of the group answer and go on; then it was this member that had to leave.
         const Member* member = x_roster.find(id);
         if (member != nullptr && (!member->deadline || *member->deadline <= step.at.now)) {
-            remove_member(id, step);
+            remove_member(id, {Cause::session_timeout}, step);
         }
     }
     if (!forgotten.empty()) {

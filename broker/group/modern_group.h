@@ -61,6 +61,8 @@ struct Step {
     // The changes that the step has made in memory. The coordinator writes them in this order, and
     // repeats a write that fails.
     std::vector<GroupRecord> records = {};
+    std::vector<MemberChange> changes = {};  // that no event has reported yet
+    std::vector<events::Event> events = {};
 };
 
 // The latest value of each key of one group that has no tombstone. Values begin with their version.

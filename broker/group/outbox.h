@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/group/effect.h"
+#include "broker/group/group_events.h"
 
 namespace millrace::broker::group {
 
@@ -24,6 +25,8 @@ class Outbox {
     }
 
     std::vector<Effect> take() { return std::exchange(x_effects, {}); }
+
+    RebalanceCounts rebalances;  // of all steps
 
  private:
     std::vector<Effect> x_effects;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "lib/kafka/message_codec.h"
 #include "lib/kafka/versioned.h"
@@ -59,6 +60,12 @@ Bytes encode_offset_value(const OffsetValue& value) {
     }
     return kafka::encode_versioned(
         value, value.topic_id.is_zero() ? kOffsetValueVersion : kOffsetValueVersionWithTopicId);
+}
+
+GroupRecord offset_record(const OffsetKey& key, OffsetValue value, GroupType type) {
+    const kafka::Uuid in_header =
+        type == GroupType::classic ? std::exchange(value.topic_id, {}) : kafka::Uuid();
+    return {encode_offset_key(key), encode_offset_value(value), in_header};
 }
 
 Bytes encode_group_key(const std::string& group_id) {

@@ -1,6 +1,6 @@
 // Keys and values of __consumer_offsets, byte for byte as Kafka 3.9 writes them: offset key v1 with value v3 (v1 when a commit
 // brings its own expiry), group key v2 with value v3. All older versions and the flexible v4 values are read.
-// An offset with a topic id is written as v4, and the keys of types 3 to 16 are those of Kafka 4.
+// An offset of a consumer group is written as v4, and the keys of types 3 to 16 are those of Kafka 4.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/group/requests.h"
+#include "broker/group/effect.h"
 #include "lib/base/result.h"
 #include "lib/kafka/group_records.h"
 
@@ -60,6 +60,11 @@ using RecordKey = std::variant<OffsetKey, GroupKey, ModernGroupKey, UnknownKey>;
 using OffsetValue = kafka::OffsetCommitValue;  // times in milliseconds; expire_timestamp -1: none
 using GroupValue = kafka::GroupMetadataValue;  // timeouts in milliseconds
 using MemberValue = kafka::GroupMetadataValue::Member;
+
+// Monitors such as Burrow cannot read values of version 4. So the offset of a classic group keeps
+// version 3, and has its topic id in this header of the record, which other readers ignore.
+inline constexpr std::string_view kTopicIdHeader = "topic.id";
+GroupRecord offset_record(const OffsetKey& key, OffsetValue value, GroupType type);
 
 Bytes encode_offset_key(const OffsetKey& key);
 Bytes encode_offset_value(const OffsetValue& value);

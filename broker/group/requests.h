@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/events/event.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
 #include "lib/base/strong_id.h"
@@ -57,6 +58,7 @@ struct JoinRequest {
     Duration session_timeout{};
     std::string protocol_type;
     std::vector<Protocol> protocols;  // in order of preference
+    std::string reason = {};
 };
 
 struct JoinedMember {
@@ -103,11 +105,13 @@ struct HeartbeatRequest {
 struct LeavingMember {
     std::string member_id;  // empty: the static member of the instance id, whoever it is
     std::optional<std::string> group_instance_id;
+    std::string reason = {};
 };
 
 struct LeaveRequest {
     std::string group_id;
     std::vector<LeavingMember> members;
+    events::Asker by = {};
 };
 
 struct LeaveResponse {
@@ -158,6 +162,8 @@ struct CommitRequest {
     std::vector<OffsetCommit> offsets;
     // OffsetCommit v9 and TxnOffsetCommit v6 and later: the client knows the errors of KIP-848.
     bool knows_member_epochs = false;
+    events::Asker by = {};  // only of a commit from outside the group, which may be a reset
+    bool is_from_tool = false;
 };
 
 // A commit inside a transaction: invisible until the transaction's marker arrives.
@@ -230,6 +236,7 @@ struct DeleteGroupResponse {
 struct DeleteOffsetsRequest {
     std::string group_id;
     std::vector<TopicPartition> partitions;
+    events::Asker by = {};
 };
 
 struct DeleteOffsetsResponse {

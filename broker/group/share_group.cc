@@ -32,34 +32,6 @@ kafka::ShareGroupHeartbeatResponse share_error(ErrorCode error, std::string mess
 
 }  // namespace
 
-std::string_view ShareGroup::check(const kafka::ShareGroupHeartbeatRequest& request) {
-    const auto is_blank = [](std::string_view text) {
-        return std::ranges::all_of(text, [](unsigned char letter) { return letter <= ' '; });
-    };
-    if (is_blank(request.member_id)) {
-        return "MemberId can't be empty.";
-    }
-    if (is_blank(request.group_id)) {
-        return "GroupId can't be empty.";
-    }
-    if (request.rack_id && is_blank(*request.rack_id)) {
-        return "RackId can't be empty.";
-    }
-    if (request.member_epoch == 0 &&
-        (!request.subscribed_topic_names || request.subscribed_topic_names->empty())) {
-        return "SubscribedTopicNames must be set in first request.";
-    }
-    std::size_t bytes = 0;
-    for (std::size_t i = 0;
-         request.subscribed_topic_names && i < request.subscribed_topic_names->size(); ++i) {
-        bytes += (*request.subscribed_topic_names)[i].size() + 2;
-    }
-    if (bytes > kSubscriptionBytesMax) {
-        return "SubscribedTopicNames is too large to be stored. Subscribe to fewer topics.";
-    }
-    return request.member_epoch < kShareLeaveEpoch ? "MemberEpoch is invalid." : "";
-}
-
 kafka::ShareGroupHeartbeatResponse ShareGroup::refusal(
     const kafka::ShareGroupHeartbeatRequest& request, const Step& step) const {
     const std::int32_t epoch = request.member_epoch;
@@ -145,7 +117,7 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::heartbeat(
     response.member_id = request.member_id;
     const auto [member, is_new] = x_members.try_emplace(request.member_id);
     if (request.member_epoch == kShareLeaveEpoch) {
-        remove_member(member, step);
+        remove_member(member, Cause::left, step);
         response.member_epoch = kShareLeaveEpoch;
         return response;
     }
@@ -155,6 +127,10 @@ kafka::ShareGroupHeartbeatResponse ShareGroup::heartbeat(
     confirm_epoch(step);
     const bool has_new_subscription =
         update_member(member, is_new, request, client_id, client_host, step);
+    if (has_new_subscription) {
+        step.changes.push_back({is_new ? Cause::joined : Cause::subscription,
+                                member_text(member->first, client_id, client_host)});
+    }
     refresh(has_new_subscription, step);
     const GroupConfig& config = step.cluster.configs().of(x_id);
     const std::int64_t age_ms = step.at.wall.millis - x_target_time.millis;
@@ -264,6 +240,7 @@ void ShareGroup::compute_target(Step& step) {
 void ShareGroup::set_target_epoch(WallTime time, Step& step) {
     x_target_epoch = x_epoch;
     x_target_time = time;
+    report_rebalance_end(x_id, type(), x_epoch, size(), step);
     const kafka::ConsumerGroupTargetAssignmentMetadataValue value{x_epoch, x_target_time.millis};
     write({kShareTargetEpochRecord}, kafka::encode_versioned(value, 0), step);
 }
@@ -292,6 +269,9 @@ bool ShareGroup::reconcile(Members::iterator at, Step& step) {
 }
 
 void ShareGroup::raise_epoch(Step& step) {
+    if (!x_members.empty()) {
+        report_rebalance(x_id, type(), step);
+    }
     x_epoch = std::min(x_epoch, INT32_MAX - 1) + 1;
     const std::uint64_t hash = x_subscriptions.hash(step.cluster);
     if (std::exchange(x_metadata_hash, hash) != hash && !x_initialize_at) {
@@ -320,22 +300,26 @@ void ShareGroup::extend_session(Member& member, const Step& step) {
     x_deadline = std::min(x_deadline.value_or(member.deadline), member.deadline);
 }
 
-ShareGroup::Members::iterator ShareGroup::remove_member(Members::iterator member, Step& step) {
+ShareGroup::Members::iterator ShareGroup::remove_member(Members::iterator member, Cause cause,
+                                                        Step& step) {
+    const Member& gone = member->second;
+    step.changes.push_back({cause, member_text(member->first, gone.client_id, gone.client_host)});
     for (const std::int16_t type :
          {kShareAssignmentRecord, kShareTargetRecord, kShareMemberRecord}) {
         write({type, member->first}, std::nullopt, step);
     }
     x_subscriptions.release(member->second.subscription);
     raise_epoch(step);
-    if (x_members.size() == 1) {
+    member = x_members.erase(member);
+    if (x_members.empty()) {
         set_target_epoch({}, step);  // the next member need not wait for the assignment interval
     }
-    return x_members.erase(member);
+    return member;
 }
 
 void ShareGroup::dismiss_members(Step& step) {
     while (!x_members.empty()) {
-        remove_member(x_members.begin(), step);
+        remove_member(x_members.begin(), Cause::level_lowered, step);
     }
 }
 
@@ -349,7 +333,7 @@ void ShareGroup::expire(Step& step) {
     x_deadline.reset();
     for (auto member = x_members.begin(); member != x_members.end();) {
         if (member->second.deadline <= step.at.now) {
-            member = remove_member(member, step);
+            member = remove_member(member, Cause::session_timeout, step);
             continue;
         }
         const Instant due = std::max(member->second.deadline, step.at.now + kShareExpiryGrain);
@@ -401,10 +385,7 @@ std::optional<ShareStateChange> ShareGroup::finish_audit(std::uint64_t id,
     if (lost.empty()) {
         return std::nullopt;
     }
-    log_warning("group",
-                "share group {:.255}: {} has lost the state of {} of its partitions; the group "
-                "reads them from their beginning, so finished records are delivered again",
-                x_id, kafka::kShareTopic, lost.size());
+    report_lost_state(x_id, lost.size(), step);
     for (ShareStateChange::Partition& item : lost) {
         item.start_offset = 0;
     }
@@ -473,7 +454,7 @@ void ShareGroup::on_record_too_large(const ModernKey& key, Step& step) {
                 x_id, key.type);
     if (const auto member = x_members.find(key.name);
         key.type == kShareMemberRecord && member != x_members.end()) {
-        remove_member(member, step);
+        remove_member(member, Cause::too_large, step);
     }
     // The next coordinator would initialize unrecorded partitions again, and lose their position.
     if (key.type == kShareTopicsRecord && x_topics.abandon_initialization()) {

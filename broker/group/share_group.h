@@ -28,8 +28,6 @@ class ShareGroup final : public ModernGroup {
 
     std::int32_t epoch() const { return x_epoch; }
 
-    // Why a request is invalid whatever the state of its group; empty if it is valid.
-    static std::string_view check(const kafka::ShareGroupHeartbeatRequest& request);
     kafka::ShareGroupHeartbeatResponse heartbeat(const kafka::ShareGroupHeartbeatRequest& request,
                                                  const std::string& client_id,
                                                  const std::string& client_host, Step& step);
@@ -100,7 +98,7 @@ class ShareGroup final : public ModernGroup {
     void set_target_epoch(WallTime time, Step& step);
     bool reconcile(Members::iterator member, Step& step);
     void extend_session(Member& member, const Step& step);
-    Members::iterator remove_member(Members::iterator member, Step& step);
+    Members::iterator remove_member(Members::iterator member, Cause cause, Step& step);
     void raise_epoch(Step& step);
     void write_epoch(Step& step);
     void confirm_epoch(Step& step);

@@ -1,1 +1,1 @@
-millrace_module(LINK lib_base lib_kafka)
+millrace_module(LINK lib_base lib_kafka broker_events)

@@ -22,6 +22,41 @@ constexpr std::int16_t kLastEpoch = kEpochMax - 1;
 constexpr std::int64_t kRunningMillis = 10'000;
 constexpr std::size_t kIdBytesMax = 32'767;  // what the key of a record holds
 
+constexpr events::Kind kAborted{"transaction_aborted", "txn"};
+constexpr events::Kind kFenced{"producer_fenced", "txn"};
+constexpr events::Kind kIdExpired{"transactional_id_expired", "txn"};
+
+std::string producer_text(const Producer& producer) {
+    return fmt::format("producer id {}, epoch {}", producer.id, producer.epoch);
+}
+
+// What an InitProducerId does to the producer that has had the id so far.
+std::optional<events::Event> takeover(const InitRequest& request, const Transaction& before) {
+    const bool aborts = before.state == State::ongoing;
+    if (request.current && !aborts) {
+        return std::nullopt;
+    }
+    return events::Event{aborts ? kAborted : kFenced,
+                         events::of_transaction(request.transactional_id),
+                         aborts ? "the transaction is aborted" : "the previous producer is fenced",
+                         producer_text(before.producer),
+                         request.current ? "its producer has asked for a new epoch"
+                                         : "another client has taken the transactional id",
+                         request.by};
+}
+
+events::Event timed_out(const std::string& id, const Transaction& transaction) {
+    return {
+        kAborted, events::of_transaction(id), "the transaction is aborted",
+        producer_text(transaction.producer),
+        fmt::format("it has exceeded its transaction.timeout.ms of {}", transaction.timeout_ms)};
+}
+
+events::Event id_expired(const std::string& id) {
+    return {kIdExpired, events::of_transaction(id), "the id has expired", "",
+            "it was idle for transactional.id.expiration.ms"};
+}
+
 // Whether the bump that the request asks for has been made already.
 bool is_repeated(const InitRequest& request, const Transaction& transaction) {
     return request.current && request.current == transaction.bumped_from;
@@ -40,6 +75,24 @@ bool has_ended_epoch(const Transaction& transaction, const Producer& producer) {
     return transaction.producer.id == producer.id
                ? transaction.producer.epoch == producer.epoch + 1
                : transaction.previous_producer_id == producer.id && producer.epoch == kLastEpoch;
+}
+
+// The answer to an EndTxn of the old protocol for a transaction that version 2 has ended, or nothing
+// for any other. Flink repeats its commits in this way, and the bumped epoch must not fence it.
+std::optional<ErrorCode> repeated_end(const Transaction& transaction, const Producer& producer,
+                                      bool commit) {
+    const bool is_aborted =
+        transaction.state == State::prepare_abort || transaction.state == State::complete_abort;
+    if (is_aborted && commit) {
+        return std::nullopt;  // a time-out or a successor may have fenced the producer
+    }
+    if (has_ended_epoch(transaction, producer)) {
+        return is_aborted || commit ? ErrorCode::none : ErrorCode::invalid_txn_state;
+    }
+    const bool is_ending = transaction.is_prepared() && transaction.version == kVersion2 &&
+                           transaction.producer.id == producer.id &&
+                           transaction.producer.epoch == producer.epoch + 1;
+    return is_ending ? std::optional(ErrorCode::concurrent_transactions) : std::nullopt;
 }
 
 // What a client is told of a failed append.
@@ -190,10 +243,7 @@ bool Coordinator::needs_producer_id(const InitRequest& request) const {
 
 // An abort under the next epoch: its markers fence the producer in all its partitions. If that is
 // kEpochMax, the producer id is replaced when a producer next asks for an epoch.
-Transaction Coordinator::fenced(Transaction transaction, WallTime now) const {
-    if (x_level >= kVersion2) {
-        transaction.version = kVersion2;
-    }
+Transaction Coordinator::fenced(Transaction transaction, WallTime now) {
     // With version 2 a producer may continue after the time-out of its transaction.
     transaction.bumped_from =
         transaction.version == kVersion2 ? std::optional(transaction.producer) : std::nullopt;
@@ -217,7 +267,8 @@ Effects Coordinator::init_producer(Token token, const InitRequest& request, Wall
         }
         Transaction aborted = fenced(**found, now);
         aborted.bumped_from = request.current;
-        return store(id, std::move(aborted), {token, ErrorCode::concurrent_transactions});
+        return store(id, std::move(aborted), {token, ErrorCode::concurrent_transactions},
+                     takeover(request, **found));
     }
     Transaction next{
         .bumped_from = request.current, .timeout_ms = request.timeout_ms, .updated_ms = now.millis};
@@ -228,7 +279,8 @@ Effects Coordinator::init_producer(Token token, const InitRequest& request, Wall
         next.producer = {(*found)->producer.id,
                          static_cast<std::int16_t>(epoch_after(request, **found))};
     }
-    return store(id, next, {token, ErrorCode::none, next.producer});
+    return store(id, next, {token, ErrorCode::none, next.producer},
+                 found ? takeover(request, **found) : std::nullopt);
 }
 
 Effects Coordinator::add_partitions(Token token, const Sender& sender, const Partitions& partitions,
@@ -251,6 +303,11 @@ Effects Coordinator::add_partitions(Token token, const Sender& sender, const Par
 }
 
 Effects Coordinator::end(Token token, const Sender& sender, bool commit, WallTime now) {
+    if (const auto stored = served(sender.transactional_id)) {
+        if (const auto answer = repeated_end(**stored, sender.producer, commit)) {
+            return {Respond{token, *answer}};
+        }
+    }
     const auto found = transaction_of(sender);
     if (!found || is_changing(sender.transactional_id)) {
         return {Respond{token, found ? ErrorCode::concurrent_transactions : found.error()}};
@@ -378,9 +435,9 @@ Append Coordinator::record_of(Ticket ticket) const {
 }
 
 Effects Coordinator::store(const std::string& transactional_id, Transaction next,
-                           Respond on_success) {
-    return {record_of(
-        begin({partition_of(transactional_id), transactional_id, std::move(next), on_success}))};
+                           Respond on_success, std::optional<events::Event> event) {
+    return {record_of(begin({partition_of(transactional_id), transactional_id, std::move(next),
+                             on_success, std::move(event)}))};
 }
 
 // The second phase of a prepared transaction: the markers, then the record that says they are written.
@@ -427,6 +484,9 @@ Effects Coordinator::appended(Ticket ticket, ErrorCode error) {
         // The record may be in the log all the same. Nothing was done because of it, and the next one of this id replaces it.
         return effects;
     }
+    if (change.event) {
+        effects.emplace_back(std::move(*change.event));
+    }
     if (!change.next) {
         shard.transactions.erase(id);
         return effects;
@@ -445,7 +505,8 @@ Effects Coordinator::abort_timed_out(WallTime now) {
             const bool is_due = transaction.state == State::ongoing &&
                                 transaction.started_ms < now.millis - transaction.timeout_ms;
             if (is_due && !shard.is_loading && !shard.changing.contains(id)) {
-                effects.emplace_back(record_of(begin({partition, id, fenced(transaction, now)})));
+                effects.emplace_back(record_of(begin(
+                    {partition, id, fenced(transaction, now), {}, timed_out(id, transaction)})));
             }
         }
     }
@@ -459,7 +520,8 @@ Effects Coordinator::expire_ids(WallTime now) {
             const bool is_due = !transaction.is_open() &&
                                 transaction.updated_ms <= now.millis - to_millis(x_id_expiration);
             if (is_due && !shard.is_loading && !shard.changing.contains(id)) {
-                effects.emplace_back(record_of(begin({partition, id, std::nullopt})));
+                effects.emplace_back(
+                    record_of(begin({partition, id, std::nullopt, {}, id_expired(id)})));
             }
             if (effects.size() == kExpiredAtOnce) {
                 return effects;

@@ -7,6 +7,7 @@
 #include <map>
 #include <variant>
 
+#include "broker/events/event.h"
 #include "broker/txn/transaction.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
@@ -52,7 +53,7 @@ struct WriteMarkers {
     Partitions partitions;
 };
 
-using Effects = std::vector<std::variant<Respond, Append, WriteMarkers>>;
+using Effects = std::vector<std::variant<Respond, Append, WriteMarkers, events::Event>>;
 
 struct InitRequest {
     std::string transactional_id;
@@ -60,6 +61,7 @@ struct InitRequest {
     std::optional<Producer> current =
         {};  // of a producer that wants its own epoch bumped (KIP-360)
     std::optional<std::int64_t> fresh_producer_id = {};  // required when needs_producer_id()
+    events::Asker by = {};
 };
 
 // The sender of a request, as it names itself.
@@ -86,8 +88,8 @@ class Coordinator {
     Coordinator(Duration timeout_max, Duration id_expiration)
         : x_timeout_max(timeout_max), x_id_expiration(id_expiration) {}
 
-    // The level of transaction.version. It selects the format of the records, and the version of
-    // the aborts that the coordinator begins. Requests of both versions are served at any level.
+    // The level of transaction.version. It selects the format of the records.
+    // Requests of both versions are served at any level.
     void set_level(std::int16_t level) { x_level = level; }
     // The epoch of a new producer id. The simulator raises it to reach the overflow often.
     void set_first_epoch(std::int16_t epoch) { x_first_epoch = epoch; }
@@ -165,6 +167,7 @@ class Coordinator {
         std::string transactional_id;
         std::optional<Transaction> next;  // none: the id is removed
         std::optional<Respond> on_success = {};
+        std::optional<events::Event> event = {};  // reported when the record is replicated
     };
 
     std::expected<const Transaction*, kafka::ErrorCode> served(
@@ -172,10 +175,11 @@ class Coordinator {
     std::expected<const Transaction*, kafka::ErrorCode> transaction_of(const Sender& sender) const;
     kafka::ErrorCode check_init(const InitRequest& request) const;
     std::expected<const Transaction*, kafka::ErrorCode> check_end(const EndRequest& request) const;
-    Transaction fenced(Transaction transaction, WallTime now) const;
+    static Transaction fenced(Transaction transaction, WallTime now);
     Ticket begin(Change change);
     Append record_of(Ticket ticket) const;
-    Effects store(const std::string& transactional_id, Transaction next, Respond on_success);
+    Effects store(const std::string& transactional_id, Transaction next, Respond on_success,
+                  std::optional<events::Event> event = {});
     WriteMarkers complete(std::int32_t partition, const std::string& transactional_id);
 
     Duration x_timeout_max;

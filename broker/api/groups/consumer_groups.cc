@@ -4,6 +4,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/distinct.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/group_service.h"
 #include "broker/group/consumer_checks.h"
 #include "lib/java/re2_pattern.h"
@@ -81,16 +82,19 @@ void apply_heartbeat(Services& services, const group::ConsumerHeartbeat& heartbe
         call.respond({.error_code = wire_code(ErrorCode::unsupported_version)});
         return;
     }
-    const group::Token token = groups.expect([call](const group::Response& response) {
-        const auto& answer = std::get<group::ConsumerHeartbeatResponse>(response);
-        call.respond({.error_code = wire_code(answer.error),
-                      .error_message = message_or_null(answer.message),
-                      .member_id = answer.member_id,
-                      .member_epoch = answer.member_epoch,
-                      .heartbeat_interval_ms =
-                          static_cast<std::int32_t>(to_millis(answer.heartbeat_interval)),
-                      .assignment = answer.assignment});
-    });
+    const group::Token token = groups.expect(
+        [call, sink = services.events,
+         subject = events::of_group(heartbeat.request.group_id)](const group::Response& response) {
+            const auto& answer = std::get<group::ConsumerHeartbeatResponse>(response);
+            report_refusal(sink, call, subject, answer.error, answer.message);
+            call.respond({.error_code = wire_code(answer.error),
+                          .error_message = message_or_null(answer.message),
+                          .member_id = answer.member_id,
+                          .member_epoch = answer.member_epoch,
+                          .heartbeat_interval_ms =
+                              static_cast<std::int32_t>(to_millis(answer.heartbeat_interval)),
+                          .assignment = answer.assignment});
+        });
     group::Coordinator::HeartbeatOutcome outcome =
         groups.core().consumer_heartbeat(token, heartbeat, groups.moment());
     if (outcome.regex_job) {
@@ -115,6 +119,8 @@ void handle_consumer_group_heartbeat(Services& services,
                                      ? check_heartbeat_rights(Access(services, call), request)
                                      : ErrorCode::unsupported_version;
         denied != ErrorCode::none) {
+        report_refusal(services.events, call, events::of_group(request.group_id), denied,
+                       needs_level(kafka::Feature::group));
         call.respond({.error_code = wire_code(denied)});
         return;
     }

@@ -9,6 +9,7 @@ namespace millrace::broker::api {
 void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest request,
                             Call<kafka::DescribeGroupsRequest> call) {
     constexpr std::int16_t kUnknownGroupIsErrorFrom = 6;
+    constexpr std::int16_t kAlwaysAssignmentsFrom = 6;
     kafka::DescribeGroupsResponse response;
     keep_distinct(request.groups);
     const Access access(services, call);
@@ -34,7 +35,7 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
             answer.authorized_operations = access.operations(ResourceType::group, group_id);
         }
         // Kafka 3.9 hides the assignments of a group that is rebalancing, and Kafka 4 shows them.
-        const bool shows_assignments = services.groups.has_consumer_groups() ||
+        const bool shows_assignments = call.version() >= kAlwaysAssignmentsFrom ||
                                        found.state == name_of(group::GroupState::stable);
         for (const group::DescribedMember& member : found.members) {
             answer.members.push_back(
@@ -99,10 +100,10 @@ void handle_delete_groups(Services& services, kafka::DeleteGroupsRequest request
             pending->finish_one();
         };
         if (groups.core().find(group_id, group::GroupType::share).group != nullptr) {
-            services.share.delete_group(group_id, reply);
+            services.share.delete_group(group_id, call.asker(), reply);
         } else {
-            groups.perform(
-                groups.core().delete_group(groups.expect(reply), group_id, groups.moment()));
+            groups.perform(groups.core().delete_group(groups.expect(reply), group_id,
+                                                      groups.moment(), call.asker()));
         }
     }
     pending->finish_one();

@@ -1,4 +1,5 @@
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/group_service.h"
 #include "lib/kafka/message_codec.h"
 
@@ -58,9 +59,14 @@ void handle_join_group(Services& services, kafka::JoinGroupRequest request,
     for (auto& protocol : request.protocols) {
         join.protocols.push_back({std::move(protocol.name), std::move(protocol.metadata)});
     }
-    const group::Token token = groups.expect([call](const group::Response& response) {
-        call.respond(join_to_wire(std::get<group::JoinResponse>(response), call.version()));
-    });
+    join.reason = std::move(request.reason).value_or("");
+    const group::Token token =
+        groups.expect([call, sink = services.events,
+                       subject = events::of_group(join.group_id)](const group::Response& response) {
+            const auto& answer = std::get<group::JoinResponse>(response);
+            report_refusal(sink, call, subject, answer.error);
+            call.respond(join_to_wire(answer, call.version()));
+        });
     groups.perform(groups.core().join(token, join, groups.moment()));
 }
 
@@ -107,12 +113,13 @@ void handle_heartbeat(Services& services, kafka::HeartbeatRequest request,
 void handle_leave_group(Services& services, kafka::LeaveGroupRequest request,
                         Call<kafka::LeaveGroupRequest> call) {
     GroupService& groups = services.groups;
-    group::LeaveRequest leave{.group_id = std::move(request.group_id), .members = {}};
+    group::LeaveRequest leave{.group_id = std::move(request.group_id), .by = call.asker()};
     if (call.version() < 3) {
         leave.members.push_back({std::move(request.member_id), std::nullopt});
     }
     for (auto& member : request.members) {
-        leave.members.push_back({std::move(member.member_id), std::move(member.group_instance_id)});
+        leave.members.push_back({std::move(member.member_id), std::move(member.group_instance_id),
+                                 std::move(member.reason).value_or("")});
     }
     const group::Token token =
         groups.expect([call, members = leave.members](const group::Response& response) {

@@ -5,6 +5,7 @@
 #include "broker/api/call/backups.h"
 #include "broker/api/call/distinct.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/transaction_service.h"
 
@@ -93,6 +94,20 @@ Split collect_offsets(const Services& services, const Access& access, const Topi
     return split;
 }
 
+// By the default client ids of Java's admin client, of our tools and of the console.
+bool is_tool(std::string_view client_id) {
+    return client_id.starts_with("adminclient") || client_id == "millrace" ||
+           client_id == "millrace-console";
+}
+
+void report_commit(events::Sink sink, const auto& call, const std::string& group_id,
+                   const std::vector<ErrorCode>& outcomes) {
+    if (const auto refused = std::ranges::find_if(outcomes, is_reported);
+        refused != outcomes.end()) {
+        report_refusal(sink, call, events::of_group(group_id), *refused);
+    }
+}
+
 // The part of TxnOffsetCommit that follows verification.
 void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& request,
                      const TransactionalWrite& write,
@@ -107,7 +122,9 @@ void commit_verified(Services& services, const kafka::TxnOffsetCommitRequest& re
     commit.group_instance_id = request.group_instance_id;
     const Split split = collect_offsets(services, Access(services, call), request.topics,
                                         call.version() >= kTxnOffsetTopicIdsFrom, commit);
-    const auto respond = [call, topics = request.topics, split](std::vector<ErrorCode> outcomes) {
+    const auto respond = [call, topics = request.topics, split, sink = services.events,
+                          id = request.group_id](std::vector<ErrorCode> outcomes) {
+        report_commit(sink, call, id, outcomes);
         if (call.version() < kRetriesLoadingFrom) {
             std::ranges::replace(outcomes, ErrorCode::coordinator_load_in_progress,
                                  ErrorCode::coordinator_not_available);
@@ -241,6 +258,10 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
     commit.knows_member_epochs = call.version() >= kMemberEpochsFrom;
     commit.member_id = request.member_id;
     commit.group_instance_id = request.group_instance_id;
+    if (commit.generation < 0) {
+        commit.by = call.asker();
+        commit.is_from_tool = is_tool(call.client_id());
+    }
     if (request.retention_time_ms >= 0) {
         commit.retention_ms = std::min(request.retention_time_ms, settings::kCenturyMs);
     }
@@ -250,9 +271,11 @@ void handle_offset_commit(Services& services, kafka::OffsetCommitRequest request
         call.respond(commit_answer<kafka::OffsetCommitResponse>(request.topics, split.errors));
         return;
     }
-    const group::Token token = groups.expect(
-        [call, topics = std::move(request.topics), split](const group::Response& response) {
+    const group::Token token =
+        groups.expect([call, topics = std::move(request.topics), split, sink = services.events,
+                       id = std::move(request.group_id)](const group::Response& response) {
             const auto& outcomes = std::get<group::CommitResponse>(response).offsets;
+            report_commit(sink, call, id, outcomes);
             call.respond(commit_answer<kafka::OffsetCommitResponse>(topics, split.with(outcomes)));
         });
     groups.perform(groups.core().commit(token, commit, groups.moment()));
@@ -322,7 +345,7 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
 void handle_offset_delete(Services& services, kafka::OffsetDeleteRequest request,
                           Call<kafka::OffsetDeleteRequest> call) {
     GroupService& groups = services.groups;
-    group::DeleteOffsetsRequest remove{.group_id = request.group_id, .partitions = {}};
+    group::DeleteOffsetsRequest remove{.group_id = request.group_id, .by = call.asker()};
     Split split;
     for (const auto& topic : request.topics) {
         const ErrorCode denied =

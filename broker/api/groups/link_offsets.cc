@@ -59,7 +59,8 @@ class LinkCommits {
         const group::Coordinator& core = x_services.groups.core();
         std::vector<group::CommitRequest> commits;
         core.for_each_group([&](const group::GroupSummary& summary) {
-            group::CommitRequest commit{.group_id = summary.id};
+            group::CommitRequest commit{
+                .group_id = summary.id, .by = {"a cluster link"}, .is_from_tool = true};
             for (const auto& offset : core.fetch({.group_id = summary.id}).offsets) {
                 const auto limit = limits.find(offset.at);
                 if (limit != limits.end() && offset.offset > limit->second) {

@@ -1,4 +1,5 @@
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/transaction_service.h"
 
 namespace millrace::broker::api {
@@ -41,7 +42,11 @@ void init_transactional(Services& services, txn::InitRequest request, const Init
         return;
     }
     const txn::Token token = service.expect(
-        [call](const txn::Respond& outcome) { respond(call, outcome.error, outcome.producer); });
+        [call, sink = services.events,
+         subject = events::of_transaction(request.transactional_id)](const txn::Respond& outcome) {
+            report_refusal(sink, call, subject, outcome.error);
+            respond(call, outcome.error, outcome.producer);
+        });
     service.perform(service.core().init_producer(token, request, services.loop.wall_now()));
 }
 
@@ -53,6 +58,7 @@ void handle_init_producer_id(Services& services, kafka::InitProducerIdRequest re
         respond(call, ErrorCode::invalid_request);
     } else if (request.transactional_id) {
         txn::InitRequest init{std::move(*request.transactional_id), request.transaction_timeout_ms};
+        init.by = call.asker();
         if (request.producer_id != -1) {
             init.current = {request.producer_id, request.producer_epoch};
         }

@@ -4,6 +4,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/distinct.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/share_service.h"
 
 namespace millrace::broker::api {
@@ -32,7 +33,7 @@ kafka::ShareGroupHeartbeatResponse check_share_heartbeat(
         })) {
         return {.error_code = wire_code(ErrorCode::topic_authorization_failed)};
     }
-    if (const std::string_view wrong = group::ShareGroup::check(request); !wrong.empty()) {
+    if (const std::string_view wrong = group::check_share_request(request); !wrong.empty()) {
         return {.error_code = wire_code(ErrorCode::invalid_request),
                 .error_message = std::string(wrong)};
     }
@@ -81,14 +82,24 @@ DescribedShareGroup describe_share_group(Services& services, const Access& acces
 
 void handle_share_group_heartbeat(Services& services, kafka::ShareGroupHeartbeatRequest request,
                                   Call<kafka::ShareGroupHeartbeatRequest> call) {
+    const events::Subject subject = events::of_group(request.group_id);
     if (auto refused = check_share_heartbeat(services, Access(services, call), request);
         refused.error_code != 0) {
+        const ErrorCode error = kafka::error_from_wire(refused.error_code);
+        report_refusal(services.events, call, subject, error,
+                       error == ErrorCode::unsupported_version
+                           ? needs_level(kafka::Feature::share)
+                           : refused.error_message.value_or(""));
         call.respond(refused);
         return;
     }
     services.share.heartbeat(
         request, call.client_id(), call.client_host(),
-        [call](kafka::ShareGroupHeartbeatResponse response) { call.respond(response); });
+        [call, sink = services.events, subject](kafka::ShareGroupHeartbeatResponse response) {
+            report_refusal(sink, call, subject, kafka::error_from_wire(response.error_code),
+                           response.error_message.value_or(""));
+            call.respond(response);
+        });
 }
 
 void handle_share_group_describe(Services& services, kafka::ShareGroupDescribeRequest request,

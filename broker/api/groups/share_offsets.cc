@@ -282,14 +282,29 @@ void conclude_deletion(kafka::DeleteShareGroupOffsetsResponse& response,
     move_behind(response.responses, [](const auto& topic) { return topic.error_code != 0; });
 }
 
+void report_share_change(const Services& services, const std::string& group_id,
+                         const ShareStateChange& change, const events::Asker& by) {
+    for (const ShareStateChange::Partition& item : change.partitions) {
+        const std::string* topic = services.metadata.topic_name(item.topic_id);
+        if (topic != nullptr && item.error == ErrorCode::none) {
+            const kafka::TopicPartition at{*topic, kafka::PartitionId(item.partition)};
+            services.events.emit(change.kind == ShareStateChange::Kind::alter
+                                     ? group::offset_reset(group_id, at, -1, item.start_offset, by)
+                                     : group::offset_deleted(group_id, at, {.by = by}));
+        }
+    }
+}
+
 // Answers the call when the task has ended.
 template <class Request>
 void administer_share_group(Services& services, ShareService::Administration task,
                             Call<Request> call, kafka::ResponseOf<Request> response,
                             void (*conclude)(kafka::ResponseOf<Request>&,
                                              const ShareStateChange&)) {
-    task.then = [call = std::move(call), response = std::move(response), conclude](
-                    const group::StoredResponse& stored, const ShareStateChange& change) mutable {
+    task.then = [&services, id = task.group_id, call = std::move(call),
+                 response = std::move(response), conclude](const group::StoredResponse& stored,
+                                                           const ShareStateChange& change) mutable {
+        report_share_change(services, id, change, call.asker());
         if (stored.error == ErrorCode::none) {
             conclude(response, change);
         } else {

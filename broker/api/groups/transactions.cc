@@ -4,6 +4,7 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/transaction_service.h"
 #include "lib/java/re2_pattern.h"
@@ -30,10 +31,14 @@ txn::Sender sender_of(const Request& request) {
 
 // For responses that consist of an error code.
 template <class Request>
-TransactionService::Reply reply_to(const Call<Request>& call) {
-    return [call](const txn::Respond& outcome) {
-        call.respond({.error_code = wire_code(for_version(outcome.error, call.version()))});
-    };
+TransactionService::Reply reply_to(const Services& services, const Request& request,
+                                   const Call<Request>& call) {
+    return
+        [call, sink = services.events,
+         subject = events::of_transaction(request.transactional_id)](const txn::Respond& outcome) {
+            report_refusal(sink, call, subject, outcome.error);
+            call.respond({.error_code = wire_code(for_version(outcome.error, call.version()))});
+        };
 }
 
 // A response whose parts are filled in one by one; it is sent with the last.
@@ -64,6 +69,12 @@ TopicResults results_of(
         }
     }
     return results;
+}
+
+ErrorCode first_error_of(const TopicResults& results) {
+    return results.empty() || results[0].results_by_partition.empty()
+               ? ErrorCode::none
+               : kafka::error_from_wire(results[0].results_by_partition[0].partition_error_code);
 }
 
 using TopicNames = std::set<std::string, std::less<>>;
@@ -138,7 +149,10 @@ void add_or_verify(Services& services, const AddPartitionsToTxnRequest::Transact
 // nor an abort costs the producer its back-off.
 void end_and_bump(Services& services, const txn::EndRequest& request,
                   const Call<kafka::EndTxnRequest>& call) {
-    const auto reply = [call](const txn::Respond& outcome) {
+    const auto reply = [call, sink = services.events,
+                        subject = events::of_transaction(request.sender.transactional_id)](
+                           const txn::Respond& outcome) {
+        report_refusal(sink, call, subject, outcome.error);
         call.respond({.error_code = wire_code(outcome.error),
                       .producer_id = outcome.producer.id,
                       .producer_epoch = outcome.producer.epoch});
@@ -164,6 +178,20 @@ void end_and_bump(Services& services, const txn::EndRequest& request,
 
 using MarkerResponse = Gathered<kafka::WriteTxnMarkersRequest>;
 
+// kafka-transactions.sh aborts with the same request as a coordinator, whose client id names markers.
+void report_forced_abort(events::Sink sink, const Call<kafka::WriteTxnMarkersRequest>& call,
+                         const txn::Marker& marker, const kafka::TopicPartition& at) {
+    constexpr events::Kind kForced{"transaction_aborted", "txn", LogLevel::info,
+                                   events::Weight::audit};
+    if (!marker.commit && !call.client_id().contains("marker")) {
+        sink.emit({.kind = kForced,
+                   .subject = events::of_partition(at),
+                   .what = "a transaction is aborted by force",
+                   .detail = fmt::format("producer id {}", marker.producer.id),
+                   .by = call.asker()});
+    }
+}
+
 // answer is a part of the gathered response that does not move any more.
 void write_markers(Services& services, const txn::Marker& marker,
                    const std::shared_ptr<MarkerResponse>& gathered,
@@ -175,9 +203,14 @@ void write_markers(Services& services, const txn::Marker& marker,
             partition.error_code = wire_code(ErrorCode::unknown_topic_or_partition);
         } else {
             ++gathered->open;
+            const kafka::TopicPartition at{answer.name,
+                                           kafka::PartitionId(partition.partition_index)};
             services.transactions.write_marker(
-                {answer.name, kafka::PartitionId(partition.partition_index)}, marker,
-                [gathered, &partition](ErrorCode error) {
+                at, marker,
+                [gathered, &partition, sink = services.events, marker, at](ErrorCode error) {
+                    if (error == ErrorCode::none) {
+                        report_forced_abort(sink, gathered->call, marker, at);
+                    }
                     partition.error_code = wire_code(error);
                     gathered->finish_one();
                 });
@@ -223,12 +256,15 @@ void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest 
     if (call.version() < kBatchedFrom) {
         const TopicNames forbidden =
             forbidden_topics(Access(services, call), request.v3_and_below_topics);
+        const auto subject = events::of_transaction(request.v3_and_below_transactional_id);
         add_or_verify(services,
                       {.transactional_id = std::move(request.v3_and_below_transactional_id),
                        .producer_id = request.v3_and_below_producer_id,
                        .producer_epoch = request.v3_and_below_producer_epoch,
                        .topics = std::move(request.v3_and_below_topics)},
-                      forbidden, call.version(), [call](TopicResults results) {
+                      forbidden, call.version(),
+                      [call, sink = services.events, subject](TopicResults results) {
+                          report_refusal(sink, call, subject, first_error_of(results));
                           call.respond({.results_by_topic_v3_and_below = std::move(results)});
                       });
         return;
@@ -248,8 +284,9 @@ void handle_add_partitions_to_txn(Services& services, AddPartitionsToTxnRequest 
 
 void handle_add_offsets_to_txn(Services& services, kafka::AddOffsetsToTxnRequest request,
                                Call<kafka::AddOffsetsToTxnRequest> call) {
-    services.transactions.add_partitions(
-        sender_of(request), {services.groups.partition_of(request.group_id)}, 0, reply_to(call));
+    services.transactions.add_partitions(sender_of(request),
+                                         {services.groups.partition_of(request.group_id)}, 0,
+                                         reply_to(services, request, call));
 }
 
 void handle_end_txn(Services& services, kafka::EndTxnRequest request,
@@ -261,8 +298,9 @@ void handle_end_txn(Services& services, kafka::EndTxnRequest request,
     }
     services.transactions.prolong_wait(request.transactional_id);
     TransactionService& service = services.transactions;
-    service.perform(service.core().end(service.expect(reply_to(call)), sender_of(request),
-                                       request.committed, services.loop.wall_now()));
+    service.perform(service.core().end(service.expect(reply_to(services, request, call)),
+                                       sender_of(request), request.committed,
+                                       services.loop.wall_now()));
 }
 
 void handle_write_txn_markers(Services& services, kafka::WriteTxnMarkersRequest request,

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/refusals.h"
 #include "broker/drivers/transaction_service.h"
 
 namespace millrace::broker::api {
@@ -53,6 +54,15 @@ ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> c
 
 void ProduceOutcome::refuse(ResponseIndex index, ErrorCode error, std::string message) {
     auto& result = at(index);
+    // The errors that can follow finish_appending are not reported, so the services still exist.
+    if (is_reported(error)) {
+        const kafka::TopicPartition id{x_response.topics[index.first].name,
+                                       kafka::PartitionId(result.index)};
+        const auto& records = result.record_errors;
+        report_refusal(
+            x_services.events, x_call, events::of_partition(id), error,
+            records.empty() ? message : records[0].batch_index_error_message.value_or(message));
+    }
     result.error_code = wire_code(error);
     result.base_offset = -1;
     if (!message.empty()) {
@@ -122,10 +132,10 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
     auto& result = at(index);
     result.log_start_offset = omits_log_start(appended.error) ? -1 : appended.log_start_offset;
     if (!appended.ok()) {
-        refuse(index, appended.error, appended.message);
         for (const log::RecordError& error : appended.record_errors) {
             result.record_errors.push_back({error.index, error.message});
         }
+        refuse(index, appended.error, appended.message);
         acknowledge(number, ErrorCode::none);
         return;
     }

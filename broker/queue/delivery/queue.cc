@@ -14,7 +14,6 @@ using share_state::Outcome;
 
 constexpr Duration kRetryPause = 200ms;
 constexpr Duration kWindowIdleMax = 5s;
-constexpr Duration kOrderPauseMax = 5s;
 constexpr std::int64_t kLettersPerOrder = 2000;
 
 constexpr Refusal kNotLeader{ErrorCode::not_leader_or_follower,
@@ -115,6 +114,9 @@ replica::Partition* Queue::partition() {
 
 void Queue::close(Refusal why) {
     x_closed_by = why;
+    if (x_state) {
+        x_context.report(*x_group, x_name, x_state->given_up());
+    }
     x_state.reset();
     x_window.clear();
     x_retry_at.reset();
@@ -488,10 +490,9 @@ void Queue::order_letters() {
         const std::shared_ptr<LetterOrder> order = std::exchange(x_order, nullptr);
         if (end_offset) {
             x_state->archive(order->records.ranges, *end_offset);
-            x_order_pause = {};
+            x_order_backoff.succeeded();
         } else {
-            x_order_pause = std::clamp(2 * x_order_pause, kRetryPause, kOrderPauseMax);
-            x_order_again_at = x_context.loop.now() + x_order_pause;
+            x_order_again_at = x_context.loop.now() + x_order_backoff.failed();
             verify_stored_state();  // the attempts end when the group is reset or deleted
         }
         schedule();
@@ -503,6 +504,7 @@ bool Queue::step() {
     x_is_scheduled = false;
     if (partition() != nullptr) {
         if (x_state) {
+            x_context.report(*x_group, x_name, x_state->given_up());
             write();
             order_letters();
         } else if (x_retry_at && *x_retry_at <= x_context.loop.now() && !x_subscribers.empty()) {

@@ -16,6 +16,7 @@
 #include "broker/queue/delivery/lease.h"
 #include "broker/queue/delivery/share_partition.h"
 #include "broker/replica/replica_set.h"
+#include "lib/base/backoff.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::broker::queue {
@@ -44,6 +45,8 @@ struct QueueContext {
     SubmitState submit;
     // Asks for one call of Queue::step at the end of the turn.
     std::function<void(std::shared_ptr<Queue>)> schedule;
+    // Takes what a queue of this group and partition has given up.
+    std::function<void(const std::string&, const kafka::TopicPartition&, GivenUp&)> report;
     WriteLetters write_letters = [](const std::shared_ptr<LetterOrder>&) {};
     bool has_dead_letter_topics = false;          // by the level of share.version
     std::uint64_t round = 0;                      // rises before each series of steps
@@ -207,7 +210,7 @@ class Queue : public std::enable_shared_from_this<Queue> {
     std::shared_ptr<LetterOrder> x_order;  // null unless dead letters are being written
     std::optional<Instant> x_order_again_at;
     bool x_has_warned_of_level = false;
-    Duration x_order_pause{};  // it grows with each failure
+    Backoff x_order_backoff{200ms, 5s};
 
     log::BatchWindow x_window;
     Instant x_window_used_at{};

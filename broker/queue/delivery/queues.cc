@@ -8,7 +8,35 @@ Queues::Queues(runtime::Loop& loop, replica::ReplicaSet& replicas,
                 .replicas = replicas,
                 .configs = configs,
                 .submit = std::move(submit),
-                .schedule = [this](std::shared_ptr<Queue> queue) { schedule(std::move(queue)); }} {}
+                .schedule = [this](std::shared_ptr<Queue> queue) { schedule(std::move(queue)); },
+                .report = std::bind_front(&Queues::report, this)} {}
+
+void Queues::report(const std::string& group, const kafka::TopicPartition& at, GivenUp& records) {
+    if (!records.is_empty()) {
+        x_unreported[{group, at}].absorb(records);
+        if (!x_is_report_paused) {
+            report_and_pause();
+        }
+    }
+}
+
+// No limit applies to losses, so those of a consumer that fails on every record are added up.
+void Queues::report_and_pause() {
+    constexpr Duration kReportPause = 1s;
+    x_is_report_paused = !x_unreported.empty();
+    if (x_is_report_paused) {
+        emit_given_up();
+        x_context.loop.run_after(kReportPause, x_life.guard([this] { report_and_pause(); }));
+    }
+}
+
+void Queues::emit_given_up() {
+    for (auto& [key, records] : std::exchange(x_unreported, {})) {
+        for (events::Event& event : records.take(key.first, key.second)) {
+            x_context.replicas.surroundings().events.emit(std::move(event));
+        }
+    }
+}
 
 // The member may also have locks in partitions that it has removed from its session.
 void Queues::close(ShareSession& session) {

@@ -25,6 +25,7 @@ class Queues {
     // The references outlive it.
     Queues(runtime::Loop& loop, replica::ReplicaSet& replicas, const group::GroupConfigs& configs,
            SubmitState submit);
+    ~Queues() { emit_given_up(); }
 
     ShareSessions& sessions() { return x_sessions; }
     const ShareSessions& sessions() const { return x_sessions; }
@@ -62,6 +63,9 @@ class Queues {
     void schedule(std::shared_ptr<Queue> queue);
     void request_step();
     void step_due();
+    void report(const std::string& group, const kafka::TopicPartition& at, GivenUp& records);
+    void report_and_pause();
+    void emit_given_up();
     void drop(const Queue& queue);
 
     // The sessions come last, because the end of a subscription schedules its queue.
@@ -73,6 +77,8 @@ class Queues {
     std::vector<std::function<void()>> x_tasks;
     std::uint64_t x_evictions = 0;
     std::map<std::string, LetterCounts> x_letter_counts;
+    std::map<std::pair<std::string, kafka::TopicPartition>, GivenUp> x_unreported;
+    bool x_is_report_paused = false;
     ShareSessions x_sessions;
 };
 

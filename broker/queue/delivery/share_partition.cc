@@ -10,6 +10,7 @@ namespace millrace::broker::queue {
 namespace {
 
 using kafka::ErrorCode;
+using Why = GivenUp::Why;
 
 constexpr std::int64_t kNoOffsetLimit = std::numeric_limits<std::int64_t>::max();
 // Far above every delivery limit, and far below an overflow.
@@ -323,7 +324,8 @@ bool SharePartition::apply(std::int64_t first, std::int64_t end, AcknowledgeType
                            : type == AcknowledgeType::release ? state_after_release(facts)
                            : type == AcknowledgeType::reject  ? state_after_failure()
                                                               : State::archived;
-        if (facts.next_state == State::archiving) {
+        facts.cause = Cause::unknown;
+        if (facts.next_state == state_after_failure() && type != AcknowledgeType::gap) {
             facts.cause = type == AcknowledgeType::reject ? Cause::rejected : Cause::exhausted;
         }
     }
@@ -353,6 +355,7 @@ std::int64_t SharePartition::expire_locks(Instant now) {
             facts.is_unwritten = true;
             unlocked += range.end - first;
             if (facts.state == State::archived) {
+                x_given_up.add(Why::exhausted, first, range.end);
                 x_unconfirmed_end = std::max(x_unconfirmed_end, range.end);
             } else if (facts.state == State::archiving) {
                 facts.cause = Cause::exhausted;
@@ -386,6 +389,7 @@ bool SharePartition::advance_start(std::int64_t log_start_offset) {
         Facts& facts = at->second.facts;
         is_held |= facts.state == State::archiving || facts.next_state == State::archiving;
         if (facts.state == State::available || (facts.state == State::acquired && !is_held)) {
+            x_given_up.add(Why::deleted, at->first, at->second.end);
             facts = {.state = State::absent};
             has_changed = true;
         }
@@ -425,6 +429,8 @@ void SharePartition::archive(std::span<const DeadRange> ranges, std::int64_t end
         for (auto at = split(dead.first_offset); at != stop; ++at) {
             Facts& facts = at->second.facts;
             CHECK(facts.state == State::archiving, "only its dead letter ends a record's wait");
+            x_given_up.add(dead.is_rejected ? Why::rejected : Why::exhausted, at->first,
+                           at->second.end, true);
             facts = {
                 .state = State::archived, .deliveries = facts.deliveries, .is_unwritten = true};
         }
@@ -488,6 +494,10 @@ void SharePartition::end_write(bool is_stored) {
         }
         if (facts.write != x_next_write - 1) {
             continue;
+        }
+        if (is_stored && facts.next_state == State::archived && facts.cause != Cause::unknown) {
+            x_given_up.add(facts.cause == Cause::rejected ? Why::rejected : Why::exhausted, first,
+                           range.end);
         }
         if (is_stored) {
             facts.state = facts.next_state;

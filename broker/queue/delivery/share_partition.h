@@ -12,6 +12,7 @@
 
 #include "broker/log/format/read.h"
 #include "broker/queue/delivery/acknowledgements.h"
+#include "broker/queue/delivery/given_up.h"
 #include "broker/queue/state/state.h"
 #include "lib/base/time.h"
 
@@ -127,6 +128,7 @@ class SharePartition {
     void end_write(bool is_stored);
     // Whether it has no locks and nothing to write.
     bool is_idle() const { return !x_next_expiry && !x_wants_write && !x_is_writing; }
+    GivenUp& given_up() { return x_given_up; }
 
     std::optional<std::string> invariants() const;
 
@@ -141,7 +143,7 @@ class SharePartition {
         absent = 5,
     };
 
-    // Why a record is archiving. It is not stored.
+    // Why a record is archiving or archived. It is not stored.
     enum class Cause : std::uint8_t { unknown, rejected, exhausted };
 
     // What holds for every offset of a range.
@@ -193,6 +195,7 @@ class SharePartition {
     State state_after_release(const Facts& facts) const;
 
     DeliveryRules x_rules;
+    GivenUp x_given_up;
     Ranges x_ranges;  // they cover [x_start, x_end) without gaps
     std::int64_t x_start;
     std::int64_t x_end;

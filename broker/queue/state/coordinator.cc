@@ -303,10 +303,10 @@ void Coordinator::appended(ErrorCode error, std::int64_t base_offset) {
     }
 }
 
-void Coordinator::release(std::vector<Answer>& waiting, ErrorCode error) {
-    for (Answer& answer : waiting) {
+void Coordinator::release(std::vector<Completion>& waiting, ErrorCode error) {
+    for (Completion& answer : waiting) {
         x_answers.push_back(error == ErrorCode::none ? std::move(answer)
-                                                     : Answer{answer.token, {error}});
+                                                     : Completion{answer.token, {error}});
     }
     waiting.clear();
 }

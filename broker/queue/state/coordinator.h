@@ -25,7 +25,7 @@ namespace millrace::broker::share_state {
 // The owner's name for one request. Each token is answered exactly once.
 using Token = std::uint64_t;
 
-struct Answer {
+struct Completion {
     Token token = 0;
     Outcome outcome;
 };
@@ -67,7 +67,7 @@ class Coordinator {
     void appended(kafka::ErrorCode error, std::int64_t base_offset);
     // Answers all requests that wait. The coordinator must not be used after take_answers().
     void resign();
-    std::vector<Answer> take_answers() { return std::exchange(x_answers, {}); }
+    std::vector<Completion> take_answers() { return std::exchange(x_answers, {}); }
 
     // The records below this offset may be deleted.
     std::int64_t first_needed_offset(std::int64_t high_watermark) const;
@@ -94,8 +94,8 @@ class Coordinator {
         bool is_queued = false;
         bool is_appending = false;
         bool is_appending_snapshot = false;
-        std::vector<Answer> after_this_append;
-        std::vector<Answer> after_next_append;
+        std::vector<Completion> after_this_append;
+        std::vector<Completion> after_next_append;
     };
     using Entries = std::map<Key, Entry>;
 
@@ -104,7 +104,7 @@ class Coordinator {
     Outcome perform(const Request& request, Entries::iterator entry);
     void change(Entries::iterator entry, Unwritten kind);
     Record record_of(const Key& key, Entry& entry, WallTime now) const;
-    void release(std::vector<Answer>& waiting, kafka::ErrorCode error);
+    void release(std::vector<Completion>& waiting, kafka::ErrorCode error);
 
     std::int32_t x_updates_per_snapshot;
     Entries x_entries;
@@ -114,7 +114,7 @@ class Coordinator {
     std::int64_t x_log_end = 0;                    // after the last replayed or committed record
     bool x_has_committed = false;
     std::int64_t x_cold_before = 0;
-    std::vector<Answer> x_answers;
+    std::vector<Completion> x_answers;
 };
 
 }  // namespace millrace::broker::share_state

@@ -34,7 +34,8 @@ class ConsumerWorld {
         REQUIRE(core->begin_load(0, 1));
         std::int64_t offset = 0;
         for (const GroupRecord& record : log) {
-            LoadedRecord loaded{.batch_offset = offset++, .key = record.key};
+            LoadedRecord loaded{
+                .batch_offset = offset++, .key = record.key, .topic_id = record.topic_id};
             if (record.value) {
                 loaded.value = *record.value;
             }
@@ -61,6 +62,8 @@ class ConsumerWorld {
                 if (!answers.emplace(respond->token, std::move(respond->response)).second) {
                     FAIL("a request is answered twice");
                 }
+            } else if (const auto* event = std::get_if<events::Event>(&effect)) {
+                reported.push_back(*event);
             } else {
                 appends.push_back(std::get<Append>(std::move(effect)));
             }
@@ -200,6 +203,7 @@ class ConsumerWorld {
     std::size_t batch_bytes_max = 1'048'588;
     bool is_checked = true;  // whether the invariants follow every step
     std::deque<Append> appends;
+    std::vector<events::Event> reported;
     std::map<Token, Response> answers;
     std::optional<RegexJob> job;
     Token last_token{0};

@@ -31,6 +31,9 @@ struct World {
     }
     std::vector<Effect> checked(std::vector<Effect> effects) {
         REQUIRE_FALSE(coordinator.invariants());
+        std::erase_if(effects, [](const Effect& one) {
+            return std::holds_alternative<millrace::broker::events::Event>(one);
+        });
         return effects;
     }
     std::vector<Effect> persist(const Effect& append, ErrorCode error = ErrorCode::none) {
@@ -331,7 +334,7 @@ TEST_CASE("a deleted offset gets a tombstone even if its commit does not count y
     } else {
         effects = core.forget_topics({"orders"}, world.at);
     }
-    REQUIRE(effects.size() == 1);
+    REQUIRE(world.checked(effects).size() == 1);
     const auto& records = std::get<Append>(effects[0]).records;
     REQUIRE(records.size() == 1);
     REQUIRE(records[0].key == encode_offset_key({"g", kFirst}));

@@ -30,6 +30,7 @@ struct Queue {
         Step step{at, random, out, cluster};
         step.share_partition_room = room;
         work(step);
+        reported = step.events;
         written = step.records.size();
         for (const GroupRecord& record : step.records) {
             const ModernKey key = std::get<ModernGroupKey>(*decode_key(record.key)).key;
@@ -95,8 +96,9 @@ struct Queue {
     Moment at{Instant{}, WallTime{1'700'000'000'000}};
     std::optional<ShareGroup> group{"q"};
     StoredRecords log;
-    std::size_t room = 100;   // for share partitions
-    std::size_t written = 0;  // by the latest step
+    std::vector<broker::events::Event> reported;  // by the latest step
+    std::size_t room = 100;                       // for share partitions
+    std::size_t written = 0;                      // by the latest step
     std::optional<ShareStateChange> change;
 };
 
@@ -345,8 +347,8 @@ TEST_CASE("A coordinator starts a share group above the epochs of the deleted on
 }
 
 TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
-    REQUIRE(ShareGroup::check({"q", "a", 0, {}, Names(3000, std::string(249, 't'))}).empty());
-    REQUIRE(!ShareGroup::check({"q", "a", 0, {}, Names(4000, std::string(249, 't'))}).empty());
+    REQUIRE(check_share_request({"q", "a", 0, {}, Names(3000, std::string(249, 't'))}).empty());
+    REQUIRE(!check_share_request({"q", "a", 0, {}, Names(4000, std::string(249, 't'))}).empty());
     Queue queue;
     queue.join("a");
     queue.run([&](Step& step) { queue.group->on_record_too_large({15}, step); });
@@ -359,6 +361,16 @@ TEST_CASE("A share group drops what the log cannot hold or cannot give back") {
     queue.reload();
     REQUIRE(queue.group->size() == 0);
     REQUIRE(queue.log.size() == 3);  // the epochs and the topics
+}
+
+TEST_CASE("A share group reports each rebalance with its member") {
+    Queue queue;
+    queue.join("a");
+    REQUIRE(queue.reported.at(0).why == "member a (client id c, host h) has joined");
+    queue.finish();
+    queue.pass(60s);
+    REQUIRE(queue.reported.at(0).why.ends_with("within its session timeout"));
+    REQUIRE(queue.reported.at(1).detail == "epoch 3 with 0 members");
 }
 
 }  // namespace share_group_test

@@ -27,6 +27,8 @@ class World {
             if (auto* respond = std::get_if<Respond>(&effect)) {
                 REQUIRE_FALSE(answers.contains(respond->token.value()));
                 answers.emplace(respond->token.value(), std::move(respond->response));
+            } else if (const auto* event = std::get_if<events::Event>(&effect)) {
+                reported.push_back(*event);
             } else {
                 appends.push_back(std::get<Append>(std::move(effect)));
             }
@@ -91,6 +93,7 @@ class World {
     Coordinator coordinator;
     std::map<std::uint64_t, Response> answers;
     std::vector<Append> appends;
+    std::vector<events::Event> reported;
     std::uint64_t token = 0;
     std::int64_t next_offset = 0;
 };

@@ -433,4 +433,37 @@ TEST_CASE_METHOD(Tens, "An exhausted record gets its dead letter once its state 
     REQUIRE((successor.start_offset() == 0 && successor.next_offset() == 10));
 }
 
+TEST_CASE_METHOD(Tens, "Records that are given up are reported once, with the reason") {
+    const auto reported = [this] {
+        std::string text;
+        for (const auto& event : partition.given_up().take("q", {"jobs", kafka::PartitionId(0)})) {
+            text += std::string(event.kind.name) + ": " + event.detail + ";";
+        }
+        return text;
+    };
+    partition.set_rules({.deliveries_max = 1});
+    take(10);
+    const Types reject{kReject};
+    const Acknowledgement unstored{0, 1, reject};
+    partition.acknowledge("a", {&unstored, 1}, now);
+    REQUIRE(partition.begin_write());
+    partition.end_write(false);
+    say(0, 1, {kGap, kAccept});
+    REQUIRE(reported().empty());
+    say(2, 4, {kReject, kRelease, kReject});
+    REQUIRE(
+        reported() ==
+        "queue_records_rejected: 2 of the offsets 2 to 4;queue_records_dropped: 1 of the offsets 3 to 3;");
+    partition.expire_locks(now + 60s);
+    REQUIRE(reported() == "queue_records_dropped: 5 of the offsets 5 to 9;");
+    partition.advance_start(20);
+    REQUIRE(reported() == "queue_records_dropped: 10 of the offsets 10 to 19;");
+    partition.set_rules({.writes_dead_letters = true});
+    take(10);
+    say(20, 21, {kReject});
+    REQUIRE(reported().empty());
+    partition.archive(partition.dead_ranges(10), 22);
+    REQUIRE(reported() == "queue_dead_letters: 2 of the offsets 20 to 21;");
+}
+
 }  // namespace share_partition_test

@@ -22,6 +22,7 @@ struct Driver {
     std::vector<std::optional<Bytes>> log;
     std::optional<WriteMarkers> markers;
     Respond answer;
+    std::vector<broker::events::Event> reported;
     std::int64_t next_id = 7;
 
     Driver() {
@@ -36,6 +37,8 @@ struct Driver {
                 run(core.appended(append->ticket, of_append));
             } else if (const auto* respond = std::get_if<Respond>(&effect)) {
                 answer = *respond;
+            } else if (const auto* event = std::get_if<broker::events::Event>(&effect)) {
+                reported.push_back(*event);
             } else {
                 markers = std::get<WriteMarkers>(effect);
             }
@@ -318,7 +321,7 @@ TEST_CASE_METHOD(Driver, "the end of the last epoch gives a new producer id") {
         REQUIRE(add({7, 0}) == ErrorCode::concurrent_transactions);
     }
     SECTION("by the coordinator") {
-        core.set_level(2);
+        run(core.add_partitions({}, {"a", last}, {kSecond}, now, kVersion2));
         run(GENERATE(true, false) ? core.abort_timed_out({now.millis + 1001})
                                   : core.init_producer({}, {"a", 1000}, now));
     }
@@ -335,14 +338,17 @@ TEST_CASE_METHOD(Driver, "the end of the last epoch gives a new producer id") {
     REQUIRE(bump(last, commit) == ErrorCode::invalid_producer_id_mapping);
 }
 
-TEST_CASE_METHOD(Ongoing, "from level 2 on a producer may continue after a time-out") {
+TEST_CASE_METHOD(Ongoing, "only a producer of version 2 may continue after a time-out") {
     const auto level = static_cast<std::int16_t>(GENERATE(0, 1, 2));
     core.set_level(level);
+    const std::int8_t version = GENERATE(false, true) ? kVersion2 : std::int8_t{0};
+    run(core.add_partitions({}, {"a", {7, 0}}, {kSecond}, now, version));
     run(core.abort_timed_out({now.millis + 1001}));
-    REQUIRE(log.back()->at(1) == std::byte{level > 0});
-    REQUIRE(markers->marker.version == (level == 2 ? kVersion2 : 0));
+    REQUIRE(log.back()->at(1) == std::byte{level > 0 || version > 0});
+    REQUIRE(markers->marker.version == version);
     write_markers();
-    REQUIRE(init(Producer{7, 0}) == (level == 2 ? ErrorCode::none : ErrorCode::producer_fenced));
+    REQUIRE(end({7, 0}, true) == ErrorCode::producer_fenced);
+    REQUIRE(init(Producer{7, 0}) == (version > 0 ? ErrorCode::none : ErrorCode::producer_fenced));
 }
 
 TEST_CASE_METHOD(Ongoing, "lowering the level waits for the producers of version 2") {
@@ -363,6 +369,33 @@ TEST_CASE_METHOD(Ongoing, "lowering the level waits for the producers of version
     REQUIRE(dependents().leftovers.count == 0);
     run(core.begin_load(0, 1));
     REQUIRE(dependents().unknown.count == 1);
+}
+
+TEST_CASE_METHOD(Ongoing, "the old protocol may repeat the end of a transaction of version 2") {
+    const bool commit = GENERATE(true, false);
+    REQUIRE(bump({7, 0}, commit) == ErrorCode::none);
+    REQUIRE(end({7, 0}, commit) == ErrorCode::concurrent_transactions);
+    write_markers();
+    load(1);
+    REQUIRE(end({7, 0}, commit) == ErrorCode::none);
+    REQUIRE(end({7, 0}, !commit) != ErrorCode::none);
+    add({7, 1});
+    REQUIRE(end({7, 0}, commit) == ErrorCode::producer_fenced);
+    REQUIRE(state() == State::ongoing);
+}
+
+TEST_CASE_METHOD(Ongoing, "aborts and fenced producers are reported when they are replicated") {
+    run(core.abort_timed_out({now.millis + 1001}), ErrorCode::not_enough_replicas);
+    REQUIRE(reported.empty());
+    run(core.abort_timed_out({now.millis + 1001}));
+    REQUIRE(reported.at(0).why.ends_with("transaction.timeout.ms of 1000"));
+    write_markers();
+    init();
+    REQUIRE(reported.at(1).kind.name == "producer_fenced");
+    add(answer.producer);
+    run(core.init_producer({}, {"a", 1000, {}, {}, {"User:ann"}}, now));
+    REQUIRE(reported.at(2).kind.name == "transaction_aborted");
+    REQUIRE(reported.at(2).by.principal == "User:ann");
 }
 
 }  // namespace coordinator_test

@@ -61,7 +61,7 @@ struct Shard {
         core->submit(1, {operation, key_of(partition), std::move(state)}, is_known);
         begin_append();
         end_append();
-        std::vector<Answer> answers = core->take_answers();
+        std::vector<Completion> answers = core->take_answers();
         REQUIRE(answers.size() == 1);
         return answers.front().outcome;
     }
@@ -97,7 +97,7 @@ struct Workload {
         } else {
             shard.load();
         }
-        for (const Answer& answer : shard.core->take_answers()) {
+        for (const Completion& answer : shard.core->take_answers()) {
             if (answer.outcome.error == ErrorCode::none) {
                 confirmed.push_back(writes[answer.token]);
             }
