@@ -16,6 +16,7 @@
 #include "console/sampler.h"
 #include "console/schemas/subjects.h"
 #include "console/settings.h"
+#include "console/timeline.h"
 #include "console/views.h"
 #include "console/znodes.h"
 #include "lib/base/log.h"
@@ -97,8 +98,9 @@ class Server final : public Console {
           x_operator(options.kubernetes
                          ? std::make_unique<OperatorView>(loop, std::move(*options.kubernetes))
                          : nullptr),
-          x_records(loop, x_link, options.registry),
+          x_records(loop, networks.registry, x_link, options.registry),
           x_admin(loop, x_link, x_sampler),
+          x_timeline(loop, networks.kafka, options.bootstrap, options.kafka),
           x_changes(loop, x_link, x_sampler, x_operator.get(),
                     {x_link.bootstrap(), options.command_config}),
           x_http(runtime::make_http_server(loop, networks.browsers,
@@ -109,7 +111,7 @@ class Server final : public Console {
             x_znodes.emplace(loop, networks.zookeeper, std::move(*options.zookeeper));
         }
         if (options.registry) {
-            x_subjects.emplace(loop, std::move(*options.registry));
+            x_subjects.emplace(loop, networks.registry, std::move(*options.registry));
         }
     }
 
@@ -251,6 +253,9 @@ class Server final : public Console {
                           {"registry", x_subjects ? x_subjects->urls() : ""}});
         } else if (route == "overview") {
             x_ensemble ? x_ensemble->refresh([this, call] { overview(call); }) : overview(call);
+        } else if (route == "events") {
+            x_sampler.with_state(
+                call, [this, call](const ClusterState& state) { x_timeline.read(call, state); });
         } else if (route == "settings") {
             show_settings(x_link, call);
         } else if (route == "records" || route == "record") {
@@ -330,6 +335,7 @@ class Server final : public Console {
     std::unique_ptr<OperatorView> x_operator;
     RecordReader x_records;
     AdminReader x_admin;
+    Timeline x_timeline;
     Changes x_changes;
     std::optional<EnsemblePoll> x_ensemble;
     std::optional<Znodes> x_znodes;

@@ -3,6 +3,7 @@ import { current } from "./address.js";
 import { keepToken, openSession, recall, remember } from "./api.js";
 import { backupPage, backupTab } from "./pages/backup.js";
 import { brokersPage } from "./pages/brokers.js";
+import { eventsPage } from "./pages/events.js";
 import { groupsPage } from "./pages/groups.js";
 import { linksPage, linksTab } from "./pages/links.js";
 import { operatorPage } from "./pages/operator.js";
@@ -29,6 +30,7 @@ const PAGES = new Map(
     ["topics", topicsPage],
     ["new-topic", newTopicPage],
     ["groups", groupsPage],
+    ["events", eventsPage],
     ["schemas", schemasPage],
     ["schema", schemaPage],
     ["transactions", transactionsPage],
@@ -139,6 +141,7 @@ class App extends Component {
       "Brokers",
       "Topics",
       "Groups",
+      "Events",
       ...(session.registry ? ["Schemas"] : []),
       "Transactions",
       "Security",

@@ -140,6 +140,12 @@ interface Quota {
   limits: Record<string, number>;
 }
 
+interface BrokerEvent extends Record<"kind" | "level" | "text" | "why" | "topic" | "group", string> {
+  time: number;
+  broker: number;
+  loss: boolean;
+}
+
 interface Transaction {
   id: string;
   state: string;
@@ -347,7 +353,15 @@ interface Routes {
     >;
   };
   ensemble: {
-    members: { address: string; mode: string | null; error: string | null; zxid: string; znodes: Count; connections: Count }[];
+    members: {
+      address: string;
+      mode: string | null;
+      error: string | null;
+      refuses_word: boolean;
+      zxid: string;
+      znodes: Count;
+      connections: Count;
+    }[];
   };
   brokers: { brokers: Page<Broker> };
   broker: {
@@ -414,6 +428,7 @@ interface Routes {
     };
   };
   schema: { schema: Schema; uses: SchemaReference[] | null };
+  events: { events: Page<BrokerEvent>; since: Count };
   links: { links: Page<ClusterLink> };
   link: { link: ClusterLink; topics: Page<Copy & { partitions: number; waiting_for: string; late_records: Count; aborted: number }> };
   "link-partitions": {

@@ -7,6 +7,7 @@ import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { badge, code, field, figures, heading, link, linkButton, muted, notice, section, sum, tabs, toggle } from "../widgets.js";
+import { eventsView, lastRebalance } from "./events.js";
 import { changeSettingView, settingsView } from "./settings.js";
 
 const TOPICS_OF_MEMBER_MAX = 20;
@@ -106,6 +107,7 @@ function lagView(id) {
       ["Assignor", assignor || UNKNOWN],
       ["Coordinator", coordinator(group)],
     ]),
+    lastRebalance(id),
     chart({ title: "Lag in records", time: history.time, format: compact, series: [{ tone: "busy", values: history.lag }] }),
     section(
       "Offsets",
@@ -254,6 +256,7 @@ export function groupsPage(session, [id, view = ""]) {
   const content = new Map([
     ["", () => lagView(id)],
     ["members", () => membersView(id)],
+    ["events", () => eventsView({ group: id })],
     ["reset", () => resetView(session, id)],
     ["delete-offsets", () => deleteOffsetsView(session, id)],
     ["delete", () => deleteView(session, id)],
@@ -267,6 +270,7 @@ export function groupsPage(session, [id, view = ""]) {
       tabs([
         [address(path), "Lag", view === "" || view === "reset"],
         [address([...path, "members"]), "Members", view === "members"],
+        [address([...path, "events"]), "Events", view === "events"],
         [address([...path, "settings"]), "Settings", view === "settings" || view === "change"],
       ]),
       content(),

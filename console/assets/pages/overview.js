@@ -139,9 +139,9 @@ function racks(brokers) {
 
 /** @param {Routes["ensemble"]} ensemble */
 function members({ members }) {
-  const cards = members.map(({ address, mode, error, zxid, znodes, connections }) => {
+  const cards = members.map(({ address, mode, error, refuses_word, zxid, znodes, connections }) => {
     // A server that does not allow the four-letter word may well be serving.
-    if (!mode && error?.includes("whitelist")) return server("plain", code(address), badge("plain", "Unknown"), error);
+    if (!mode && refuses_word) return server("plain", code(address), badge("plain", "Unknown"), error);
     if (!mode) return server("critical", code(address), badge("critical", "Not serving"), error);
     const tone = mode === "read-only" ? "warning" : "ok";
     const role = badge(mode === "leader" ? "busy" : tone === "ok" ? "plain" : tone, mode[0].toUpperCase() + mode.slice(1));

@@ -8,6 +8,7 @@ import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { replicaMap } from "../replica_map.js";
 import { badge, field, figures, heading, link, linkButton, muted, notice, section, sum, tabs, toggle } from "../widgets.js";
+import { eventsView } from "./events.js";
 import { problemBadge } from "./groups.js";
 import { recordsView, recordView, sendView } from "./records.js";
 import { subjectsView } from "./schemas.js";
@@ -166,6 +167,7 @@ export function topicsPage(session, [name, view = "", partition, offset]) {
     ["groups", () => readers(name)],
     ["schemas", () => subjectsView(name)],
     ["acls", () => aclsView({ topic: name })],
+    ["events", () => eventsView({ topic: name })],
     ["delete", () => deleteView(session, name)],
     ["settings", () => settingsView(session, { topic: name }, path)],
     ["change", () => changeSettingView(session, { topic: name }, path)],
@@ -181,6 +183,7 @@ export function topicsPage(session, [name, view = "", partition, offset]) {
         [address([...path, "groups"]), "Groups", view === "groups"],
         [address([...path, "schemas"]), "Schemas", view === "schemas"],
         [address([...path, "acls"]), "ACLs", view === "acls"],
+        [address([...path, "events"]), "Events", view === "events"],
         [address([...path, "settings"]), "Settings", view === "settings" || view === "change"],
       ]),
       content(),

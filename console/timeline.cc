@@ -1,0 +1,127 @@
+#include "console/timeline.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/admin/events.h"
+#include "lib/runtime/count_down.h"
+
+namespace millrace::console {
+namespace {
+
+constexpr std::int32_t kEventsPerBroker = 1000;
+constexpr Duration kEventsPatience = 3s;
+constexpr Duration kSparedTime = 30s;
+constexpr const char* kSilent = "does not answer";
+constexpr const char* kTooOld = "has not served the request, and may run a release without events";
+
+struct PlacedEvent {
+    std::int32_t broker;
+    const kafka::DescribeEventsResponse::Event* event;
+};
+
+nlohmann::json event_json(const PlacedEvent& placed) {
+    const auto& event = *placed.event;
+    const auto* first = event.subjects.empty() ? nullptr : &event.subjects.front();
+    return object({{"time", event.time_ms},
+                   {"broker", placed.broker},
+                   {"kind", event.kind},
+                   {"level", event.level},
+                   {"loss", event.is_loss},
+                   {"text", event.text},
+                   {"why", event.why},
+                   {"topic", first != nullptr ? first->topic : ""},
+                   {"group", first != nullptr && first->scope == "group" ? first->name : ""}});
+}
+
+}  // namespace
+
+void show_events(Call& call, const ClusterEvents& brokers) {
+    std::vector<PlacedEvent> all;
+    std::int64_t since = kUnknown;
+    for (const auto& [id, broker] : brokers) {
+        if (!broker.gap.empty()) {
+            call.warn(
+                fmt::format("The events of broker {} are missing, because it {}.", id, broker.gap));
+            continue;
+        }
+        const auto& events = broker.response.events;
+        const bool is_cut = broker.response.has_more && !events.empty();
+        since = std::max(since, is_cut ? events.front().time_ms : broker.response.started_ms);
+        for (const auto& event : events) {
+            all.push_back({id, &event});
+        }
+    }
+    std::ranges::sort(all, std::greater(), [](const PlacedEvent& one) {
+        return std::tuple(one.event->time_ms, one.broker, one.event->position);
+    });
+    std::vector<Row> rows;
+    for (const PlacedEvent& one : all) {
+        if (call.text("only") != "problems" || one.event->is_loss || one.event->level != "info") {
+            rows.push_back({one.event->text, &one});
+        }
+    }
+    const auto render = [](const Row& row) { return event_json(row.as<PlacedEvent>()); };
+    call.answer({{"events", call.page(std::move(rows), render)}, {"since", since}});
+}
+
+void Timeline::read(const CallPtr& call, const ClusterState& state) {
+    const kafka::DescribeEventsRequest request{.topic = call->text("topic"),
+                                               .group = call->text("group"),
+                                               .kind = call->text("kind"),
+                                               .max_events = kEventsPerBroker};
+    const auto found = std::make_shared<ClusterEvents>();
+    runtime::CountDown asked;
+    for (const auto& [id, broker] : state.brokers) {
+        (*found)[id].gap = broker.is_live ? kSilent : "is down";
+        if (broker.is_live) {
+            greet(id, request, [found, id, done = asked.add()](BrokerEvents events) {
+                (*found)[id] = std::move(events);
+                done();
+            });
+        }
+    }
+    const auto show = [call, found] { show_events(*call, *found); };
+    const auto timer = x_loop.run_after(kEventsPatience, x_life.guard(show));
+    std::move(asked).wait([this, timer, show] {
+        x_loop.cancel(timer);
+        show();
+    });
+}
+
+void Timeline::greet(std::int32_t broker, const kafka::DescribeEventsRequest& request,
+                     const Then& then) {
+    const auto is_ours = [](const auto& feature) { return feature.name.starts_with("millrace."); };
+    const auto greeted = [=, this](const Result<kafka::ApiVersionsResponse>& versions) {
+        if (!versions) {
+            // It may have come back at another address.
+            x_cluster.refresh(std::vector<std::string>(), [](const Status&) {});
+            then({kSilent});
+        } else if (std::ranges::none_of(versions->supported_features, is_ours)) {
+            then({"runs Apache Kafka or a release without events"});
+        } else if (x_loop.now() < x_spared_until[broker]) {
+            then({kTooOld});
+        } else {
+            ask(broker, request, then);
+        }
+    };
+    kafka::admin::api_versions(kafka::BrokerId(broker)).retries(1).send(x_cluster, greeted);
+}
+
+void Timeline::ask(std::int32_t broker, const kafka::DescribeEventsRequest& request,
+                   const Then& then) {
+    const auto answered = [this, broker, then](Result<kafka::DescribeEventsResponse> response) {
+        if (response) {
+            then({"", std::move(*response)});
+        } else {
+            x_spared_until[broker] = x_loop.now() + kSparedTime;
+            then({kTooOld});
+        }
+    };
+    kafka::admin::describe_events(kafka::BrokerId(broker), request).send(x_cluster, answered);
+}
+
+}  // namespace millrace::console
