@@ -75,6 +75,8 @@ class CensusTaker {
  private:
     void note(const runtime::DirectoryEntry& entry) {
         x_census.has_list_file |= entry.name == kSegmentListFile;
+        x_has_small_file |= entry.name == kSegmentListFile || entry.name == kLeaderEpochFile ||
+                            entry.name == kPartitionMetadataFile;
         x_has_mark |= entry.name == kTierMarkFile;
         const auto file = parse_segment_file_name(entry.name);
         if (!file || file->suffix == kSnapshotSuffix) {
@@ -97,6 +99,36 @@ class CensusTaker {
             return fail(bytes.error());
         }
         return bytes ? to_text(*bytes) : std::string();
+    }
+
+    Result<BatchCursor> walk(std::int64_t base_offset) const {
+        const auto path = runtime::join_path(x_folder, segment_file_name(base_offset, kLogSuffix));
+        return BatchCursor(TRY(x_files.open(path, runtime::OpenMode::read)), 0,
+                           x_census.present.at(base_offset));
+    }
+
+    // Whether a segment has a record at each offset, as far as it is intact.
+    Result<bool> is_dense(std::int64_t base_offset) const {
+        BatchCursor cursor = TRY(walk(base_offset));
+        std::int64_t next = base_offset;
+        while (const auto header = TRY(cursor.next_intact())) {
+            if (header->base_offset != next || header->record_count <= header->last_offset_delta) {
+                return false;
+            }
+            next = header->next_offset();
+        }
+        return true;
+    }
+
+    // A job that removes old files takes the evidence with the oldest segments. A copy of the .log
+    // files alone has no indexes, and Kafka keeps no epochs for the old message formats.
+    Result<bool> has_lost_old_files(std::int64_t first) const {
+        if (x_has_small_file || x_has_mark || x_indexed.empty()) {
+            return false;
+        }
+        BatchCursor cursor = TRY(walk(first));
+        const auto header = TRY(cursor.next_intact());
+        return header && header->magic >= 2;
     }
 
     // Whether a broker was deleting a segment that began in [first, end).
@@ -162,8 +194,9 @@ class CensusTaker {
             return !x_facts.is_compacted && has_deleted(segment.first, first);
         });
         lost.merge(orphans_in(0, first));
-        if (is_start_known && x_start < (lost.empty() ? first : lost.begin()->first) &&
-            !has_deleted(0, first) && (x_has_mark || !may_be_tiered_by_kafka())) {
+        if (x_start < (lost.empty() ? first : lost.begin()->first) && !has_deleted(0, first) &&
+            (is_start_known ? x_has_mark || !may_be_tiered_by_kafka()
+                            : has_lost_old_files(first).value_or(false))) {
             lost.emplace(x_start, 0);
         }
         add(lost, first);
@@ -174,19 +207,28 @@ class CensusTaker {
         const std::uint64_t size = x_census.present.at(before);
         SegmentSizes lost = listed_in(before + 1, next);
         const bool is_listed = x_list.sizes.contains(before);
-        if (is_listed && lost.empty() && x_list.sizes.contains(next)) {
+        const bool has_listed_size = is_listed && x_list.sizes.at(before) == size;
+        if (has_listed_size && lost.empty() && x_list.sizes.contains(next)) {
+            x_census.complete.insert(before);
             return {};
         }
         // Another broker may have merged the listed segments into the one before them.
-        if (!is_listed || x_list.sizes.at(before) != size ||
+        const bool may_be_merged =
             x_facts.cleaned_to > std::max(x_list.cleaned_to, before) ||
             (x_facts.deleted.contains(before) &&
-             has_deleted(std::clamp(x_list.cleaned_to, before + 1, next), next))) {
+             has_deleted(std::clamp(x_list.cleaned_to, before + 1, next), next));
+        if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
+        const std::int64_t cleaned_to = std::max(x_facts.cleaned_to, x_list.cleaned_to);
+        if (size == 0 && is_listed && !has_listed_size && before >= cleaned_to && next > x_start &&
+            next <= x_facts.synced_end && !has_deleted(before, next)) {
+            x_census.emptied.insert(before);
+        }
         lost.merge(orphans_in(before + 1, next));
-        const bool may_be_dense = !x_facts.is_untouched && !x_facts.is_compacted &&
-                                  next - before <= INT32_MAX && !has_deleted(before, next);
+        const bool may_be_dense = (!x_facts.is_untouched || x_census.has_list_file) && size > 0 &&
+                                  next > cleaned_to && next - before <= INT32_MAX &&
+                                  !has_deleted(before, next);
         if (lost.empty() && !may_be_dense) {
             return {};
         }
@@ -195,8 +237,14 @@ class CensusTaker {
             return fail(end.error());
         }
         lost.erase(lost.begin(), lost.lower_bound(end ? end->offset : before));
-        if (lost.empty() && may_be_dense && end && end->has_keyless_record && end->offset < next) {
-            lost.emplace(end->offset, 0);
+        if (lost.empty() && may_be_dense && end &&
+            end->offset < std::min(next, x_facts.synced_end)) {
+            if (end->has_keyless_record && !x_facts.is_compacted) {
+                lost.emplace(end->offset, 0);
+            } else if (end->offset >= cleaned_to && is_dense(before).value_or(false) &&
+                       is_dense(next).value_or(false)) {
+                x_census.doubtful.emplace(before, end->offset);
+            }
         }
         if (!lost.empty() && lost.begin()->first < x_facts.synced_end) {
             add(lost, next);
@@ -218,6 +266,7 @@ class CensusTaker {
     SegmentList x_list;
     std::set<std::int64_t> x_indexed;
     bool x_has_swap = false;  // a start settles those files first
+    bool x_has_small_file = false;
     bool x_has_mark = false;
     std::int64_t x_start = 0;  // the offsets below it were deleted, or are in the bucket
 };

@@ -27,7 +27,13 @@ struct FolderFacts {
 
 struct SegmentCensus {
     SegmentSizes present;
-    SegmentSizes missing;  // before the last present one; an unknown size is 0
+    SegmentSizes missing;            // before the last present one; an unknown size is 0
+    std::set<std::int64_t> emptied;  // present, but the list says that they had records
+    // Closed segments whose size and successor are as listed. A gap behind them is no lost write.
+    std::set<std::int64_t> complete;
+    // Gaps above the cleaner's checkpoint between two segments that lack no offset. A Java follower
+    // of a compacted leader can leave one too. The first missing offset, by the segment before it.
+    std::map<std::int64_t, std::int64_t> doubtful;
     // The last segment that was begun behind all present ones. A truncation may explain it.
     std::optional<std::int64_t> missing_tail;
     std::optional<SegmentList> list;  // if it is intact

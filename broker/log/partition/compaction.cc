@@ -39,10 +39,11 @@ CompactionPlan compaction_plan_of(const LogParts& log) {
     const LogConfig& config = log.config();
     // Which records were aborted is not known while the producer state is in doubt. A tombstone
     // must stay until the values before it have come back from the bucket.
-    const std::int64_t stable_end =
-        log.producers().is_in_doubt() || log.segments().has_remote_part()
-            ? log.segments().start_offset()
-            : log.producers().last_stable_offset();
+    const std::int64_t stable_end = log.producers().is_in_doubt() ||
+                                            log.segments().has_remote_part() ||
+                                            !log.doubts().gaps.empty()
+                                        ? log.segments().start_offset()
+                                        : log.producers().last_stable_offset();
     const CompactionBounds bounds{
         .log_start = log.segments().start_offset(),
         .stable_end = std::min({stable_end, log.durability().replaceable_end(),

@@ -19,8 +19,10 @@ struct FolderContent {
     bool has_epochs = false;
     bool has_metadata = false;
     bool has_tier_mark = false;
-    bool has_indexes = false;          // at least one, of any kind
-    std::set<std::int64_t> compacted;  // segments that have lately taken the place of others
+    bool has_indexes = false;  // at least one, of any kind
+    // Segments behind which a gap is no lost write: those that have lately taken the place of others,
+    // and after adopt_missing_segments also SegmentCensus::complete.
+    std::set<std::int64_t> compacted;
     // Segments whose transaction index was changed after the newest snapshot, or by a swap.
     std::set<std::int64_t> late_txn_indexes;
 };

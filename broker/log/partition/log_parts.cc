@@ -33,6 +33,9 @@ LogView LogParts::view_while_loading() {
 }
 
 void LogParts::raise_start(std::int64_t offset) {
+    if (offset > x_segments.start_offset()) {
+        remove_kept_files(*this);
+    }
     x_segments.set_start(std::max(x_segments.start_offset(), offset));
     x_producers.forget_deleted_damage();
     if (x_epochs.truncate_start(x_segments.start_offset())) {

@@ -5,6 +5,7 @@
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/log_ends.h"
 #include "broker/log/partition/append_gate.h"
+#include "broker/log/partition/doubts.h"
 #include "broker/log/partition/durability.h"
 #include "broker/log/partition/log_home.h"
 #include "broker/log/partition/log_life.h"
@@ -38,6 +39,7 @@ class LogParts : public LogHome {
     auto& roller(this auto& self) { return self.x_roller; }
     auto& truncations(this auto& self) { return self.x_truncations; }
     auto& tier(this auto& self) { return self.x_tier; }
+    auto& doubts(this auto& self) { return self.x_doubts; }
     FreshOffsets& fresh() { return x_fresh; }
     ParkedReads& parked_reads() { return x_parked_reads; }
     std::weak_ptr<LogParts> weak() { return watch(*this); }
@@ -72,6 +74,7 @@ class LogParts : public LogHome {
     SegmentRoller x_roller;
     Truncations x_truncations{*this};
     TierLink x_tier{*this};
+    Doubts x_doubts;
     FreshOffsets x_fresh;
     ParkedReads x_parked_reads;
 };

@@ -3,6 +3,7 @@
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/look_up.h"
+#include "broker/log/partition/partition_log.h"
 #include "broker/log/partition/recovery.h"
 #include "broker/log/partition/stray.h"
 #include "lib/base/log.h"
@@ -11,6 +12,8 @@ namespace millrace::broker::log {
 
 namespace {
 
+constexpr events::Kind kNewestSegmentLost{"segment_lost", "log", LogLevel::warning,
+                                          events::Weight::loss};
 constexpr std::size_t kSegmentsListedAtOnce = 64;
 constexpr Duration kListPausePerSegment = std::chrono::microseconds(50);
 
@@ -20,8 +23,10 @@ SegmentList list_of(const LogParts& log) {
                      .is_tiered = log.tier().is_marked()};
     for (const auto& [base_offset, segment] : segments) {
         if (!segment->is_unlisted()) {
-            list.sizes.emplace_hint(list.sizes.end(), base_offset,
-                                    segment.get() == &segments.active() ? 0 : segment->size());
+            // Without its size, the next start examines the gap behind a segment again.
+            const bool is_open =
+                segment.get() == &segments.active() || log.doubts().gaps.contains(base_offset);
+            list.sizes.emplace_hint(list.sizes.end(), base_offset, is_open ? 0 : segment->size());
         }
     }
     return list;
@@ -135,16 +140,56 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
         log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
         (void)log.segments().at(base_offset).check_file();
     }
+    for (const std::int64_t base_offset : census.emptied) {
+        (void)log.segments().at(base_offset).note_damage({0, base_offset, "the file is empty"});
+    }
+    content.compacted.merge(census.complete);
+    log.doubts().gaps = census.doubtful;
+    for (const runtime::DirectoryEntry& entry : content.entries) {
+        if (entry.name.ends_with(kKeptSuffix)) {
+            log.doubts().kept_files.push_back(entry.name);
+        }
+    }
     // After a clean shutdown the recovery point tells whether the log has become shorter.
     const bool has_lost_tail =
         census.missing_tail && !(hints.clean && hints.recovery_point != kUnknownRecoveryPoint);
     if (has_lost_tail || (census.present.empty() && hints.must_have_segment)) {
-        log_warning("log", "{} lacks its newest segment, and is compared with its replicas",
-                    log.directory());
+        log.context().events.emit_at_once({kNewestSegmentLost,
+                                           events::of_partition(log.partition()),
+                                           "the log is compared with its replicas",
+                                           {},
+                                           log.directory() + " lacks its newest segment"});
         TRY(mark_suspect(log));
     }
     TRY(remove_orphans(log, content));
     return census;
+}
+
+// If compaction has left the gap after all, the repair finds it in the other replica too.
+void judge_gaps(PartitionLog& log) {
+    LogParts& parts = log.parts();
+    if (parts.doubts().gaps.empty() || !parts.life().is_working()) {
+        return;
+    }
+    SegmentSet& segments = parts.segments();
+    const bool is_damage = !log.config().cleanup_compact || !parts.life().is_only_replica();
+    for (const auto& [before, first] : std::exchange(parts.doubts().gaps, {})) {
+        const auto next = segments.all().upper_bound(first);
+        if (!is_damage || !segments.all().contains(before) || next == segments.end() ||
+            next->first <= segments.start_offset()) {
+            continue;
+        }
+        SegmentFiles files;
+        files.is_missing = true;
+        files.log_bytes = 1;  // an empty file would be intact
+        files.modified_millis = next->second->modified_millis();
+        segments.put(Segment::adopt(*parts.queue(), first, files));
+        (void)segments.at(first).note_damage({0, first, std::string(kMissingFile), true});
+        if (log.producers().has_transactions()) {
+            parts.producers().note_unread(first);  // it may have had their markers
+        }
+    }
+    (void)save_segment_list(parts);
 }
 
 Status update_segment_list(LogParts& log, const SegmentCensus& census) {

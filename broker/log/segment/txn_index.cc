@@ -54,7 +54,9 @@ Result<std::vector<AbortedEntry>> TxnIndex::read(std::size_t position, std::size
     if (x_file->harm() == LogFile::Harm::missing) {  // a write may have filled it with zeros
         return fail(Errc::malformed, fmt::format("{} was removed", path()));
     }
-    bytes.resize(TRY(size));
+    if (TRY(size) != bytes.size()) {
+        return fail(Errc::malformed, fmt::format("{} is shorter than it was", path()));
+    }
     wire::Reader in(bytes);
     while (in.remaining() >= kEntryBytes) {
         const std::int16_t version = in.int16();

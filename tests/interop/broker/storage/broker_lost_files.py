@@ -35,7 +35,7 @@ class LostFiles(unittest.TestCase):
                               capture_output=True, timeout=60, check=False)
 
     def write(self, values):
-        self.assertEqual(self.kcat("-P", "-X", "batch.num.messages=1", lines="\n".join(values)).returncode, 0)
+        self.assertEqual(self.kcat("-P", "-k", "key", "-X", "batch.num.messages=1", lines="\n".join(values)).returncode, 0)
 
     def read(self):
         return self.kcat("-C", "-e", "-q").stdout.split()
@@ -70,6 +70,22 @@ class LostFiles(unittest.TestCase):
         self.begin()
         for path in self.harmed.data.glob(f"t-0/{self.segments[1].stem}.*"):
             path.unlink()
+        self.restart()
+        self.check_repairs(1, VALUES)
+
+    def test_a_segment_in_the_middle_without_a_list(self):
+        """Apache Kafka keeps none."""
+        self.begin()
+        for path in [*self.harmed.data.glob(f"t-0/{self.segments[1].stem}.*"), self.harmed.data / "t-0/millrace-segments"]:
+            path.unlink()
+        self.restart()
+        self.check_repairs(1, VALUES)
+
+    def test_all_old_files(self):
+        self.begin()
+        for path in (self.harmed.data / "t-0").iterdir():
+            if not path.stem.isdigit() or path.stem < self.segments[2].stem:
+                path.unlink()
         self.restart()
         self.check_repairs(1, VALUES)
 

@@ -2,6 +2,7 @@
 #include "broker/log/directory/give_up.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/segment_list.h"
+#include "broker/log/partition/doubts.h"
 #include "tests/unit/broker/log/restarted_directory.h"
 
 namespace missing_segments_test {
@@ -34,6 +35,15 @@ struct Replica : Disk {
              {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix, kSnapshotSuffix}) {
             (void)files.remove(file_of(base_offset, suffix));
         }
+    }
+    // What the broker does when the controller has assigned the partition.
+    void assign(bool is_compacted, bool is_only_replica) {
+        LogConfig config = log().config();
+        config.cleanup_compact = is_compacted;
+        config.retention_ms = -1;
+        log().set_config(config);
+        log().set_only_replica(is_only_replica);
+        judge_gaps(log());
     }
     Bases damaged() {
         settle();
@@ -165,11 +175,118 @@ TEST_CASE("The compaction of another broker is no damage, and a later loss is") 
         own.change(file_of(0), [&](Bytes& bytes) { bytes.resize(own.batch_bytes); });
     }
     own.start();
+    own.assign(true, true);
     REQUIRE(own.damaged().empty());
     own.end(true);
     own.remove_segment(20);
     own.start();
     REQUIRE(own.damaged() == Bases{20});
+}
+
+TEST_CASE("Without a list, a gap above the cleaner's checkpoint is damage") {
+    const bool is_compacted = GENERATE(false, true);
+    const bool is_only_replica = GENERATE(false, true);
+    const bool was_cleaned = GENERATE(false, true);
+    CAPTURE(is_compacted, is_only_replica, was_cleaned);
+    Replica own;
+    own.end(true);
+    own.files.put(kList, {});
+    own.remove_segment(10);
+    own.files.put("/logs/cleaner-offset-checkpoint",
+                  as_bytes(was_cleaned ? "0\n1\nt 0 20\n" : "0\n1\nt 0 10\n"));
+    own.start();
+    own.end(true);  // before it has heard of the topic
+    own.start();
+    own.assign(is_compacted, is_only_replica);
+    const bool is_explained = was_cleaned || (is_compacted && is_only_replica);
+    REQUIRE(own.damaged() == (is_explained ? Bases{} : Bases{10}));
+    if (!is_explained) {
+        REQUIRE_FALSE(own.can_read(15));
+        Replica other;
+        own.repair_from(other);
+    }
+}
+
+TEST_CASE("A segment that is shorter than its list says is damage") {
+    const std::size_t batches = GENERATE(0U, 4U);
+    Replica own;
+    own.end(true);
+    own.change(file_of(10), [&](Bytes& bytes) { bytes.resize(batches * own.batch_bytes); });
+    own.start();
+    own.assign(false, false);
+    REQUIRE(own.damaged() == Bases{batches == 0 ? 10 : 14});
+}
+
+TEST_CASE("The oldest segments are missed also if the small files were removed with them") {
+    Replica own;
+    own.end(GENERATE(false, true));
+    own.remove_segment(0);
+    for (const auto name : {kSegmentListFile, kLeaderEpochFile, kPartitionMetadataFile}) {
+        own.remove("/logs/t-0", name);
+    }
+    own.start();
+    REQUIRE(own.damaged() == Bases{0});
+    Replica other;
+    own.repair_from(other);
+}
+
+TEST_CASE("A listed gap is no lost write, also in a copy that no checkpoint names") {
+    Replica own;
+    own.end(false);
+    own.remove_segment(10);
+    const std::uint64_t size = 10 * own.batch_bytes;
+    const bool has_lost_write = GENERATE(false, true);
+    const SegmentList list{20, {{0, has_lost_write ? size + 1 : size}, {20, size}, {30, 0}}};
+    own.files.put(kList, as_bytes(encode_segment_list(list)));
+    own.files.put("/logs/recovery-point-offset-checkpoint", as_bytes("0\n0\n"));
+    own.start();
+    REQUIRE(own.log().log_end_offset() == (has_lost_write ? 10 : 35));
+}
+
+TEST_CASE("The segments below a doubtful start stay until the start rises again") {
+    const std::int64_t start = GENERATE(20, 35, 50);
+    const std::string kept = start > 35 ? file_of(10, ".log.kept") : file_of(10);
+    Replica own;
+    own.assign(false, false);
+    adopt_doubtful_start(own.log(), start, 2);
+    own.end(true);
+    own.start();
+    own.assign(false, false);
+    (void)own.retain(own.log());
+    REQUIRE(own.damaged().empty());
+    REQUIRE(own.log().log_start_offset() == start);
+    REQUIRE(own.files.contents(kept).size() == 10 * own.batch_bytes);
+    own.fill(1);
+    REQUIRE(own.log().advance_log_start_offset(start + 1));
+    (void)own.retain(own.log());
+    own.settle();
+    REQUIRE_FALSE(own.files.exists(kept));
+}
+
+TEST_CASE("Segments that have expired are not kept below a doubtful start") {
+    Replica own;
+    adopt_doubtful_start(own.log(), 50, 2);
+    own.settle();
+    REQUIRE(own.log().log_start_offset() == 50);
+    REQUIRE_FALSE(own.files.exists(file_of(10, ".log.kept")));
+}
+
+TEST_CASE("A damaged segment expires only with the one behind it") {
+    Replica own;
+    REQUIRE(append(own.log(), make_batch({.timestamp = own.loop.wall_now().millis}), 5).ok());
+    own.sync();
+    (void)own.log().parts().segments().at(30).note_damage({0, 30, "a test says so"});
+    (void)own.retain(own.log());
+    REQUIRE(own.log().log_start_offset() == 30);
+}
+
+TEST_CASE("A transaction index that has become shorter does not pass for complete") {
+    Replica own;
+    TxnIndex& index = own.log().parts().segments().at(10).txn_index();
+    REQUIRE(index.append({7, 11, 12, 13}));
+    own.settle();
+    REQUIRE(own.files.open(index.path(), runtime::OpenMode::read_write).value()->truncate(0));
+    REQUIRE_FALSE(index.all());
 }
 
 TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {

@@ -1,0 +1,33 @@
+// What a log does where the traces of Apache Kafka do not tell a deletion from a loss.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace millrace::broker::log {
+
+class LogParts;
+class PartitionLog;
+
+inline constexpr std::string_view kKeptSuffix = ".kept";
+
+struct Doubts {
+    // See SegmentCensus::doubtful. The log is not compacted until judge_gaps has emptied this.
+    std::map<std::int64_t, std::int64_t> gaps;
+    // The names that end in kKeptSuffix. While there is one, the log start deletes no segment.
+    std::vector<std::string> kept_files;
+};
+
+// Makes damage of the doubtful gaps, unless the log is the only replica of a compacted partition.
+// The settings of the topic and its replicas must be known. It is implemented in lost_files.cc.
+void judge_gaps(PartitionLog& log);
+
+// Adopts the log start of a leader that may merely lack its oldest segments, and starts anew if that
+// is above the end. The segments below it stay until the start rises for another reason.
+void adopt_doubtful_start(PartitionLog& log, std::int64_t start, std::int32_t leader_id);
+void remove_kept_files(LogParts& log);
+
+}  // namespace millrace::broker::log
