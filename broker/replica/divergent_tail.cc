@@ -2,15 +2,19 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/tail_copy.h"
 #include "lib/base/limited_log.h"
-#include "lib/base/log.h"
 #include "lib/wire/crc32c.h"
 
 namespace millrace::broker::replica {
 
 namespace {
+
+constexpr events::Kind kTailKept{"tail_kept", "replica", LogLevel::error, events::Weight::loss};
+constexpr events::Kind kTailSetAside{"tail_set_aside", "replica", LogLevel::warning,
+                                     events::Weight::loss};
 
 constexpr Duration kTailWorkPause = 20ms;
 constexpr Duration kInquiryPause = 1s;
@@ -37,14 +41,28 @@ std::int64_t DivergentTail::kept_records() const {
 }
 
 std::optional<std::int64_t> DivergentTail::permit(const Follower::Cut& cut,
-                                                  const ElectionInquiry& inquire) {
+                                                  const ElectionInquiry& inquire,
+                                                  Follower& follower) {
+    const TailVerdict verdict = judge(cut);
+    if (verdict == TailVerdict::probe) {
+        follower.probe(cut);
+        return std::nullopt;
+    }
+    x_retry_at = std::max(x_retry_at, now() + kTailWorkPause);
+    const auto new_end = act_on(verdict, cut, inquire);
+    if (!new_end) {
+        follower.failed(x_retry_at);
+    }
+    return new_end;
+}
+
+TailVerdict DivergentTail::judge(const Follower::Cut& cut) {
     const log::PartitionLog& log = x_partition.log();
     const Leadership& leadership = x_partition.leadership();
     if (x_elections && x_elections->leader_epoch < leadership.leader_epoch) {
         x_elections.reset();
     }
-    x_retry_at = std::max(x_retry_at, now() + kTailWorkPause);
-    const TailVerdict verdict = judge_tail(
+    return judge_tail(
         {.first = std::max(cut.end, log.log_start_offset()),
          .high_watermark = log.high_watermark(),
          .end = log.log_end_offset(),
@@ -55,8 +73,14 @@ std::optional<std::int64_t> DivergentTail::permit(const Follower::Cut& cut,
          .is_mirror = log.config().mirror != log::MirrorRole::none,
          .is_held = log.config().is_retention_held,
          .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
-                             cut.leader_epoch_end >= log.high_watermark()},
+                             cut.leader_epoch_end >= log.high_watermark(),
+         .is_probed = cut.is_probed},
         x_elections);
+}
+
+std::optional<std::int64_t> DivergentTail::act_on(TailVerdict verdict, const Follower::Cut& cut,
+                                                  const ElectionInquiry& inquire) {
+    const log::PartitionLog& log = x_partition.log();
     if (verdict == TailVerdict::truncate) {
         return cut.end;
     }
@@ -86,17 +110,18 @@ void DivergentTail::keep(const Follower::Cut& cut) {
     x_retry_at = now() + kInquiryPause;
     if (now() >= x_next_report) {
         x_next_report = now() + kTailReportPause;
-        log_error(
-            "replica",
-            "{}: broker {} leads without the committed offsets {} to {}. This replica keeps "
-            "them and stays out of sync. If it is not elected by itself, stop the in-sync "
-            "replicas and run an unclean election to serve them. To give them up, {}run "
-            "kafka-configs.sh --alter --topic {} --add-config "
-            "unclean.leader.election.enable=true, and undo that when this replica is in sync",
-            x_partition.id().to_string(), leadership.leader, cut.end,
-            x_partition.high_watermark() - 1,
-            x_partition.log().config().is_retention_held ? "end millrace.retention.hold, " : "",
-            x_partition.id().topic);
+        x_replicas.surroundings().events.emit(
+            {kTailKept, events::of_partition(x_partition.id()),
+             fmt::format(
+                 "broker {} leads without the committed offsets {} to {}. This replica keeps "
+                 "them and stays out of sync. If it is not elected by itself, stop the in-sync "
+                 "replicas and run an unclean election to serve them. To give them up, {}run "
+                 "kafka-configs.sh --alter --topic {} --add-config "
+                 "unclean.leader.election.enable=true, and undo that when this replica is in sync",
+                 leadership.leader, cut.end, x_partition.high_watermark() - 1,
+                 x_partition.log().config().is_retention_held ? "end millrace.retention.hold, "
+                                                              : "",
+                 x_partition.id().topic)});
     }
 }
 
@@ -138,10 +163,11 @@ std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end) {
         if (log::LogDirectory* directory = x_replicas.mover().directory_of(x_partition.id())) {
             directory->note_stray(folder);
         }
-        log_warning("replica",
-                    "{}: the leader lacks the offsets {} to {}, which are set aside in {}. Remove "
-                    "that directory when its records are not needed",
-                    name, *from, end - 1, folder);
+        x_replicas.surroundings().events.emit(
+            {kTailSetAside, events::of_partition(x_partition.id()),
+             fmt::format("the leader lacks the offsets {} to {}, which are set aside in {}. "
+                         "Remove that directory when its records are not needed",
+                         *from, end - 1, folder)});
     };
     log::copy_last_segment(log, new_end, folder, x_life.guard(copied));
     return std::nullopt;

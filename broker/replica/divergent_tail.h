@@ -22,15 +22,18 @@ class DivergentTail {
         : x_partition(partition), x_replicas(replicas) {}
 
     // The offset to which the log may be truncated now, which can be above the one asked for.
-    std::optional<std::int64_t> permit(const Follower::Cut& cut, const ElectionInquiry& inquire);
-    // When permit should be called again after a refusal.
-    Instant retry_at() const { return x_retry_at; }
+    // After a refusal, the follower has been told when to ask the leader again, and for what.
+    std::optional<std::int64_t> permit(const Follower::Cut& cut, const ElectionInquiry& inquire,
+                                       Follower& follower);
     // The first offset that was refused, and the number of committed offsets from there on.
     std::int64_t kept_from() const { return x_kept_from; }
     std::int64_t kept_records() const;
 
  private:
     Instant now() const { return x_replicas.surroundings().loop.now(); }
+    TailVerdict judge(const Follower::Cut& cut);
+    std::optional<std::int64_t> act_on(TailVerdict verdict, const Follower::Cut& cut,
+                                       const ElectionInquiry& inquire);
     void keep(const Follower::Cut& cut);
     // Returns whether a comparison of the logs may still elect this replica.
     bool ask_for_comparison(const Follower::Cut& cut, int times_max);

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
+#include "broker/log/partition/doubts.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/replica/fetch_sessions.h"
+#include "broker/replica/leader_range.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/handshake.h"
@@ -17,14 +20,18 @@ using kafka::ErrorCode;
 
 namespace {
 
-constexpr std::int16_t kFetchByNameMax = 12;  // later versions know topics by their ids only
-constexpr Duration kThrottledFor = 100ms;     // before the rate is looked at again
-constexpr Duration kPreparationPause = 2ms;   // while a log reads the end of its active segment
+constexpr events::Kind kReplicaRestarted{"replica_restarted", "replica", LogLevel::info,
+                                         events::Weight::audit};
+constexpr events::Kind kReplicaTruncated{"replica_truncated", "replica", LogLevel::info,
+                                         events::Weight::audit};
+
+constexpr std::int16_t kFetchByNameMax = 12;     // later versions know topics by their ids only
+constexpr std::int16_t kFeaturesListedFrom = 4;  // a version of ApiVersions
+constexpr Duration kThrottledFor = 100ms;        // before the rate is looked at again
+constexpr Duration kPreparationPause = 2ms;      // while a log reads the end of its active segment
 // Partitions that join the session with one request, which the leader serves in one turn.
 constexpr std::size_t kJoiningMax = 1'000;
 constexpr Duration kFullDiskAbsence = 10s;
-constexpr std::int64_t kLatest = -1;
-constexpr std::int64_t kEarliest = -2;
 
 log::SpaceUse space_use_of(const Partition& partition, std::int32_t broker_id) {
     const Leadership& leadership = partition.leadership();
@@ -41,7 +48,7 @@ Fetcher::Fetcher(const runtime::Runtime& runtime, ReplicaSet& replicas, Options 
     : x_runtime(runtime),
       x_replicas(replicas),
       x_options(std::move(options)),
-      x_reconnects(x_options.limits.pause_max) {}
+      x_reconnects(fetch_backoff(x_options.limits.pause_max)) {}
 
 Fetcher::~Fetcher() {
     x_runtime.loop.cancel(x_timer);
@@ -233,6 +240,10 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     wanted.position.fetch_offset = followed.offset;
     wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
     wanted.position.last_fetched_epoch = log.epochs().latest();
+    if (const auto& cut = followed.core.probed()) {
+        wanted.position.fetch_offset = std::max(cut->end, cut->leader_start);
+        wanted.position.last_fetched_epoch = cut->shared_epoch;
+    }
     wanted.position.log_start_offset = log.log_start_offset();
     if (followed.refused_bytes > 0 &&
         log.gate().space()->check(space_use_of(partition, x_options.broker_id),
@@ -308,10 +319,14 @@ void Fetcher::greet() {
     x_leader_has_more = false;
     x_busy = true;
     x_client->send<kafka::ApiVersionsRequest>(
-        {}, kafka::ApiVersionsRequest::kMinVersion,
+        {.client_software_name = "millrace",
+         .client_software_version = x_options.client.software_version},
+        kafka::VersionRange{0, kFeaturesListedFrom},
         [this](const Result<kafka::ApiVersionsResponse>& response) {
             x_busy = false;
             if (response) {
+                const auto is_ours = [](auto& one) { return one.name.starts_with("millrace."); };
+                x_is_leader_kafka = std::ranges::none_of(response->supported_features, is_ours);
                 pump();
             } else {
                 lost(response.error().message);
@@ -360,6 +375,7 @@ void Fetcher::lost(const std::string& why) {
     x_session.lost();
     x_reconnects.failed(now);
     for (auto& [id, followed] : x_followed) {
+        followed.has_leader_start = false;
         if (std::exchange(followed.asks_range, false)) {
             followed.core.failed(now);
         }
@@ -394,8 +410,9 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
                   kafka::name_of(error));
     }
     const Follower::Step step = found->second.core.answered(
-        {error, diverging, answer.high_watermark, answer.log_start_offset},
-        {found->second.offset, partition->log().end_of_epoch(diverging.epoch)},
+        {error, diverging, answer.high_watermark, answer.log_start_offset, answer.records.bytes},
+        {found->second.offset, partition->log().end_of_epoch(diverging.epoch),
+         partition->high_watermark()},
         x_runtime.loop.now());
     if (std::holds_alternative<Follower::Append>(step)) {
         append(*found, *partition, answer);
@@ -438,8 +455,21 @@ void Fetcher::append(Entry& entry, Partition& partition,
         entry.second.is_behind || std::ssize(records) > x_options.limits.partition_max / 2;
     x_options.throttle.record(entry.first, records.size(), x_runtime.loop.now());
     // What the leader has deleted goes here too, as far as it is committed.
-    (void)partition.log().advance_log_start_offset(
-        std::min(answer.log_start_offset, partition.high_watermark()));
+    const std::int64_t start = std::min(answer.log_start_offset, partition.high_watermark());
+    if (!adopt_if_doubtful(entry.second, partition.log(), start)) {
+        (void)partition.log().advance_log_start_offset(start);
+    }
+    entry.second.has_leader_start = true;
+}
+
+// At a restart, Kafka takes its first segment for the log start. Only a later rise is an order.
+bool Fetcher::adopt_if_doubtful(const Followed& followed, log::PartitionLog& log,
+                                std::int64_t start) const {
+    const bool is_doubtful = x_is_leader_kafka && !followed.has_leader_start;
+    if (is_doubtful) {
+        log::adopt_doubtful_start(log, start, x_options.leader_id);
+    }
+    return is_doubtful;
 }
 
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
@@ -454,9 +484,13 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
             entry, partition,
             {.end = partition.divergent_tail()->kept_from(), .leader_committed = log::kNoLimit});
     } else if (const auto* start = std::get_if<Follower::StartAt>(&step)) {
-        log_info("replica", "{}: starts anew at {}, where the log of broker {} begins",
-                 entry.first.to_string(), start->offset, x_options.leader_id);
-        (void)log.truncate_fully_and_start_at(start->offset);
+        x_replicas.surroundings().events.emit(
+            {kReplicaRestarted, events::of_partition(entry.first), "the replica starts anew",
+             fmt::format("at offset {}", start->offset),
+             fmt::format("the log of broker {} begins there", x_options.leader_id)});
+        if (!adopt_if_doubtful(entry.second, log, start->offset)) {
+            (void)log.truncate_fully_and_start_at(start->offset);
+        }
     } else if (const auto* tiered = std::get_if<Follower::StartFromBucket>(&step)) {
         if (const auto remote = log.remote()) {
             remote->follow_from_bucket(tiered->start, tiered->local_start);
@@ -476,20 +510,19 @@ void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Followe
     if (tail == nullptr) {
         tail = std::make_unique<DivergentTail>(partition, x_replicas);
     }
-    if (const auto new_end = tail->permit(cut, x_options.inquire)) {
+    if (const auto new_end = tail->permit(cut, x_options.inquire, entry.second.core)) {
         truncate(entry, partition.log(), *new_end);
-    } else {
-        entry.second.core.failed(tail->retry_at());
     }
 }
 
 void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
-    const auto report = [id = entry.first, leader = x_options.leader_id, new_end,
-                         end = log.log_end_offset()] {
+    const auto report = [sink = x_replicas.surroundings().events, id = entry.first,
+                         leader = x_options.leader_id, new_end, end = log.log_end_offset()] {
         // A former leader that wrote nothing only forgets its epoch.
         if (new_end < end) {
-            log_info("replica", "{}: cut from {} to {}, where the log of broker {} parts from it",
-                     id.to_string(), end, new_end, leader);
+            sink.emit({kReplicaTruncated, events::of_partition(id), "the replica is truncated",
+                       fmt::format("offsets {} to {}", new_end, end - 1),
+                       fmt::format("its leader, broker {}, lacks these records", leader)});
         }
     };
     // A cut at damage waits for the repair; a disk error takes the directory offline.
@@ -523,49 +556,13 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
     });
 }
 
-// One request cannot ask for both ends of a partition.
 void Fetcher::ask_range(Entry& entry, bool with_local_start) {
-    constexpr std::int64_t kEarliestLocal = -4;
-    constexpr std::int16_t kEarliestLocalFrom = 8;  // only Millrace leaders send a follower there
     entry.second.asks_range = true;
-    struct Asked {
-        Follower::Range range{-1, -1};
-        std::size_t open = 0;
-    };
-    std::vector<std::pair<std::int64_t, std::int64_t Follower::Range::*>> questions{
-        {kEarliest, &Follower::Range::start}, {kLatest, &Follower::Range::end}};
-    if (with_local_start) {
-        questions.emplace_back(kEarliestLocal, &Follower::Range::local_start);
-    }
-    const auto both = std::make_shared<Asked>(Asked{.open = questions.size()});
-    for (const auto& [which, field] : questions) {
-        kafka::ListOffsetsRequest request;
-        request.replica_id = x_options.broker_id;
-        auto& topic = request.topics.emplace_back();
-        topic.name = entry.first.topic;
-        auto& asked = topic.partitions.emplace_back();
-        asked.partition_index = entry.first.partition.value();
-        asked.current_leader_epoch = entry.second.leader_epoch;
-        asked.timestamp = which;
-        x_client->send<kafka::ListOffsetsRequest>(
-            std::move(request),
-            which == kEarliestLocal
-                ? kEarliestLocalFrom
-                : version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets),
-            [this, both, field, id = entry.first, epoch = entry.second.leader_epoch](
-                const Result<kafka::ListOffsetsResponse>& response) {
-                const bool is_answered = response && !response->topics.empty() &&
-                                         !response->topics[0].partitions.empty() &&
-                                         response->topics[0].partitions[0].error_code == 0;
-                if (is_answered) {
-                    both->range.*field = response->topics[0].partitions[0].offset;
-                }
-                if (--both->open == 0) {
-                    const bool is_known = both->range.start >= 0 && both->range.end >= 0;
-                    range_answered(id, epoch, is_known ? std::optional(both->range) : std::nullopt);
-                }
-            });
-    }
+    const std::int32_t epoch = entry.second.leader_epoch;
+    const auto version = version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets);
+    ask_leader_range(*x_client,
+                     {entry.first, x_options.broker_id, epoch, version, with_local_start},
+                     std::bind_front(&Fetcher::range_answered, this, entry.first, epoch));
 }
 
 void Fetcher::range_answered(const kafka::TopicPartition& id, std::int32_t leader_epoch,

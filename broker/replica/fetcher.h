@@ -63,6 +63,8 @@ class Fetcher {
         // What the request under way asks for.
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
+        // The log start has been taken from this leader, and the connection has held since.
+        bool has_leader_start = false;
         bool asks_range = false;
         bool is_released = false;
         bool awaits_log = false;        // until AppendGate::prepare is true
@@ -96,6 +98,9 @@ class Fetcher {
     bool take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
+    // Returns false if the start is an order to delete, which is left to the caller.
+    bool adopt_if_doubtful(const Followed& followed, log::PartitionLog& log,
+                           std::int64_t start) const;
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
     void cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut);
     void truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end);
@@ -115,6 +120,7 @@ class Fetcher {
     LeaderSession x_session;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
+    bool x_is_leader_kafka = false;
     bool x_leader_has_more = false;  // according to the last response on this connection
     Backoff x_reconnects;
     const Entry* x_storing = nullptr;  // the next request waits for it

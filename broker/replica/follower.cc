@@ -14,6 +14,7 @@ constexpr Duration kFencedPause = 5s;
 }  // namespace
 
 Follower::Step Follower::answered(const Answer& answer, const OwnLog& own, Instant now) {
+    const std::optional<Cut> probe = std::exchange(x_probe, std::nullopt);
     if (answer.error == kafka::ErrorCode::offset_out_of_range) {
         return AskRange{};
     }
@@ -32,7 +33,7 @@ Follower::Step Follower::answered(const Answer& answer, const OwnLog& own, Insta
         return Pause{};
     }
     if (answer.diverging.epoch < 0) {
-        return Append{};
+        return probe ? probe_answered(*probe, answer, own, now) : Append{};
     }
     x_backoff.succeeded();
     // Both logs are the same up to the smaller end of the epoch that both know. If the leader named an epoch that is unknown here,
@@ -41,7 +42,27 @@ Follower::Step Follower::answered(const Answer& answer, const OwnLog& own, Insta
     if (own.same_epoch.epoch >= 0) {
         end = std::min(end, own.same_epoch.end_offset);
     }
-    return Cut{end, answer.diverging.end_offset, answer.high_watermark, answer.log_start};
+    return Cut{end,
+               answer.diverging.end_offset,
+               answer.high_watermark,
+               answer.log_start,
+               answer.diverging.epoch,
+               probe.has_value()};
+}
+
+Follower::Step Follower::probe_answered(Cut cut, const Answer& answer, const OwnLog& own,
+                                        Instant now) {
+    const auto first = log::parse_batch_header(answer.records);
+    if (!first && answer.high_watermark > cut.leader_epoch_end) {
+        failed(now);  // the response had no room for the records
+        return Pause{};
+    }
+    cut.is_probed = true;
+    if (!first || first->base_offset < own.high_watermark) {
+        return cut;
+    }
+    cut.end = own.high_watermark;
+    return cut.end < own.end ? Step(cut) : Append{};
 }
 
 BytesView Follower::trusted(BytesView records, std::int32_t latest_epoch) {
@@ -99,9 +120,11 @@ TailVerdict judge_tail(const Tail& tail, const std::optional<PastElections>& ele
         const bool is_in_doubt = tail.has_crashed && elections->leader_epoch - 1 > tail.last_epoch;
         return is_in_doubt ? TailVerdict::offer : TailVerdict::truncate;
     }
-    if (was_unclean || elections->allows_unclean || elections->may_be_forgotten ||
-        tail.may_be_compacted) {
+    if (was_unclean || elections->allows_unclean || elections->may_be_forgotten) {
         return give_up;
+    }
+    if (tail.may_be_compacted) {
+        return tail.is_probed ? give_up : TailVerdict::probe;
     }
     return TailVerdict::keep;
 }

@@ -7,12 +7,17 @@
 #include <variant>
 
 #include "broker/log/format/leader_epochs.h"
-#include "broker/replica/backoff.h"
+#include "lib/base/backoff.h"
 #include "lib/base/bytes.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
 
 namespace millrace::broker::replica {
+
+// Leader and follower hear of a new epoch at about the same time: whoever asks too early tries again soon.
+inline Backoff fetch_backoff(Duration longest) {
+    return {10ms, std::max<Duration>(longest, 10ms)};
+}
 
 class Follower {
  public:
@@ -22,6 +27,8 @@ class Follower {
         std::int64_t leader_epoch_end = -1;  // where the last shared epoch ends on the leader
         std::int64_t leader_committed = -1;
         std::int64_t leader_start = -1;
+        std::int32_t shared_epoch = -1;
+        bool is_probed = false;  // compaction does not explain it
     };
     struct StartAt {  // the leader has nothing of what is here: begin again there
         std::int64_t offset = 0;
@@ -42,13 +49,15 @@ class Follower {
             diverging;  // the epoch fetched last, or the one before it, ends there; epoch -1: no divergence
         std::int64_t high_watermark = -1;
         std::int64_t log_start = -1;
+        BytesView records = {};
     };
     struct OwnLog {
         std::int64_t end = 0;
         log::EpochEnd same_epoch;  // where the epoch of Answer::diverging ends here
+        std::int64_t high_watermark = 0;
     };
 
-    explicit Follower(Duration pause_max) : x_backoff(pause_max) {}
+    explicit Follower(Duration pause_max) : x_backoff(fetch_backoff(pause_max)) {}
 
     // When the leader may be asked again.
     Instant ready_at() const { return x_backoff.until(); }
@@ -57,6 +66,10 @@ class Follower {
     // The batches of an answer up to the first one whose leader epoch is lower than the one before it, here or in the log. A leader
     // that steps down may cut and refill the file that it is still sending. A first batch counts when it comes a second time.
     BytesView trusted(BytesView records, std::int32_t latest_epoch);
+    // A leader that has copied a compacted log lacks the epochs of which no record was left. The next
+    // fetch begins at the cut, and the committed records stay if the leader has none in their place.
+    void probe(const Cut& cut) { x_probe = cut; }
+    const std::optional<Cut>& probed() const { return x_probe; }
     // What the last answer carried is in the log.
     void appended() { x_backoff.succeeded(); }
     // After AskRange.
@@ -70,6 +83,9 @@ class Follower {
     void failed(Instant now) { x_backoff.failed(now); }
 
  private:
+    Step probe_answered(Cut cut, const Answer& answer, const OwnLog& own, Instant now);
+
+    std::optional<Cut> x_probe;
     Backoff x_backoff;
     bool x_doubts = false;  // the last records were refused whole
 };
@@ -86,6 +102,7 @@ struct Tail {
     bool is_held = false;  // millrace.retention.hold
     // The leader may lack their epoch only because compaction has left no record of it.
     bool may_be_compacted = false;
+    bool is_probed = false;
 };
 struct PastElections {
     std::int32_t leader_epoch = -1;   // of the state that was read
@@ -95,6 +112,7 @@ struct PastElections {
 };
 enum class TailVerdict : std::uint8_t {
     inquire,  // it depends on the elections
+    probe,    // see Follower::probe
     truncate,
     offer,  // they are set aside unless a comparison of the logs elects this replica
     set_aside,

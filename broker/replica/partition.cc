@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/log/format/batch_header.h"
+#include "broker/log/partition/doubts.h"
 #include "broker/replica/divergent_tail.h"
 
 namespace millrace::broker::replica {
@@ -39,6 +40,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     x_leadership = leadership;
     x_log.durability().set_has_followers(leads() && leadership.replicas.size() > 1);
     x_log.set_only_replica(leadership.replicas.size() == 1);
+    log::judge_gaps(x_log);
     if (is_new_epoch) {
         x_log.cancel_truncation();  // it was ordered by the leader of an earlier epoch
     }
@@ -244,8 +246,10 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
             return result;
         }
         // The leader's start is lower if it has crashed before its checkpoint. The leader of a
-        // mirror may keep the whole batch, and its followers must do the same.
-        if (begins_inside && x_log.config().mirror == log::MirrorRole::none) {
+        // mirror may keep the whole batch, and its followers must do the same. A restore does not.
+        if (const log::MirrorRole role = x_log.config().mirror;
+            begins_inside &&
+            (role == log::MirrorRole::none || role == log::MirrorRole::restoring)) {
             x_log.set_high_watermark(end);
             (void)x_log.advance_log_start_offset(end);
         }

@@ -39,13 +39,15 @@ struct World : LoneBroker {
             });
         fetcher.emplace(
             with_leader, *replicas,
-            replica::Fetcher::Options{.broker_id = kLoneBrokerId,
-                                      .leader_id = kLeader,
-                                      .broker_epoch = [] { return std::int64_t{5}; },
-                                      .endpoint = [] { return runtime::Endpoint{"leader", 9092}; },
-                                      .limits = {},
-                                      .protocol = {.fetch = version},
-                                      .throttle = replication->throttles().follower});
+            replica::Fetcher::Options{
+                .broker_id = kLoneBrokerId,
+                .leader_id = kLeader,
+                .broker_epoch = [] { return std::int64_t{5}; },
+                .endpoint = [] { return runtime::Endpoint{"leader", 9092}; },
+                .limits = {},
+                .protocol = {.fetch = version},
+                .throttle = replication->throttles().follower,
+                .inquire = [](const auto&, const auto& then) { then({.leader_epoch = 3}); }});
     }
 
     kafka::FetchResponse answer(std::int64_t high_watermark, BytesView records = {}) const {
@@ -73,6 +75,16 @@ struct World : LoneBroker {
     std::vector<std::int16_t> versions;
     std::optional<replica::Fetcher> fetcher;
 };
+
+Bytes batch_at(std::int64_t offset, std::int32_t epoch, int count) {
+    kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset),
+                                       .partition_leader_epoch = kafka::LeaderEpoch(epoch)});
+    for (int i = 0; i < count; ++i) {
+        builder.add(
+            {.timestamp = 1000, .key = as_bytes("k"), .value = as_bytes("v"), .headers = {}});
+    }
+    return builder.build();
+}
 
 }  // namespace
 
@@ -102,6 +114,37 @@ TEST_CASE("a follower says once what it wants, and then how far it has come") {
     REQUIRE(world.asked[3].topics.at(0).partitions.at(0).fetch_offset == 1);
     REQUIRE(world.asked[3].topics[0].partitions[0].last_fetched_epoch == 3);
     REQUIRE(world.replicas->find("t", 0)->high_watermark() == 1);
+}
+
+TEST_CASE("a follower keeps the records of an epoch that compaction has erased on its leader") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    partition.log().set_config(
+        {.compression = {}, .compression_level = {}, .cleanup_compact = true});
+    REQUIRE(partition.append_fetched(batch_at(0, 0, 2), 2).ok());
+    REQUIRE(partition.append_fetched(batch_at(2, 1, 2), 4).ok());
+    const Bytes later = batch_at(6, 3, 1);
+    kafka::FetchResponse diverging = world.answer(7);
+    diverging.topics[0].partitions[0].diverging_epoch = {0, 6};
+    world.answers = {diverging, diverging, world.answer(7, later)};
+    world.follow();
+    for (int i = 0; i < 10; ++i) {
+        world.loop.advance(20ms);
+        world.disk.run_until_idle();
+    }
+    REQUIRE(world.asked.at(2).topics.at(0).partitions.at(0).fetch_offset == 2);
+    REQUIRE(partition.log().log_end_offset() == 7);
+    REQUIRE(partition.log().epochs().epoch_at(3) == 1);
+}
+
+TEST_CASE("the start of a follower does not fall while its partition is restored") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    partition.log().set_config(
+        {.compression = {}, .compression_level = {}, .mirror = log::MirrorRole::restoring});
+    REQUIRE(partition.log().truncate_fully_and_start_at(18));
+    REQUIRE(partition.append_fetched(batch_at(16, 3, 4), 20).ok());
+    REQUIRE(partition.log().log_start_offset() == 18);
 }
 
 TEST_CASE("a follower that had to drop an answer begins a new session") {

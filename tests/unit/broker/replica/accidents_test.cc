@@ -3,6 +3,7 @@
 
 #include "broker/replica/follower.h"
 #include "broker/replica/hung_disks.h"
+#include "lib/kafka/record_batch.h"
 
 namespace accidents_test {
 
@@ -20,6 +21,9 @@ TEST_CASE("committed records leave a follower only after an unclean election, an
     REQUIRE(judge_tail(tail, PastElections{.allows_unclean = true}) == set_aside);
     REQUIRE(judge_tail(tail, PastElections{.may_be_forgotten = true}) == set_aside);
     tail.may_be_compacted = true;
+    REQUIRE(judge_tail(tail, PastElections{}) == probe);
+    REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 5}) == set_aside);
+    tail.is_probed = true;
     REQUIRE(judge_tail(tail, PastElections{}) == set_aside);
     tail.is_held = true;
     REQUIRE(judge_tail(tail, PastElections{.unclean_epoch = 5}) == hold);
@@ -34,6 +38,22 @@ TEST_CASE("records above the high watermark are saved only if an election was un
     REQUIRE(judge_tail(tail, PastElections{.leader_epoch = 6}) == TailVerdict::offer);
     tail.is_in_sync = true;
     REQUIRE(judge_tail(tail, std::nullopt) == TailVerdict::truncate);
+}
+
+TEST_CASE("committed records stay if the leader has only a gap in their place") {
+    const auto probe = [](std::int64_t leaders_next, std::int64_t own_end) {
+        kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(leaders_next)});
+        builder.add({.timestamp = 1, .key = {}, .value = {}, .headers = {}});
+        const Bytes batch = builder.build();
+        Follower follower(1s);
+        follower.probe({.end = 17, .leader_epoch_end = 22});
+        return follower.answered({.diverging = {}, .high_watermark = 30, .records = batch},
+                                 {.end = own_end, .same_epoch = {}, .high_watermark = 20}, {});
+    };
+    REQUIRE(std::holds_alternative<Follower::Append>(probe(20, 20)));
+    REQUIRE(std::get<Follower::Cut>(probe(22, 21)).end == 20);
+    REQUIRE(std::get<Follower::Cut>(probe(19, 20)).end == 17);
+    REQUIRE(std::get<Follower::Cut>(probe(19, 20)).is_probed);
 }
 
 TEST_CASE("an empty log and a mirror follow their leader without an inquiry") {
