@@ -17,6 +17,9 @@ namespace {
 constexpr Duration kRoundPause = 200ms;
 // A broker that is killed in a quiet cluster recognizes every backup that is older than this.
 constexpr Duration kRoundInterval = 60s;
+// All brokers write one znode, so those of a large cluster follow their appends less often.
+constexpr Duration kAppendsInterval = 1s;
+constexpr Duration kAppendsIntervalPerBroker = 100ms;
 // A disk that hangs must not keep a broker that stops in the cluster, or producers without ids.
 constexpr Duration kLastStoreWait = 500ms;
 constexpr Duration kStoreWait = 5s;
@@ -86,7 +89,25 @@ Status HistoryWatch::open(const std::vector<log::LogDirectory*>& directories) {
             }
         }
     }
+    watch_appends(x_files.sum_of_log_ends());
     return {};
+}
+
+void HistoryWatch::watch_appends(std::uint64_t last_sum) {
+    const auto look = [this, last_sum] {
+        if (x_is_finishing) {
+            return;
+        }
+        // No other replica has what the only live broker appends.
+        const bool has_peers = x_is_attached && x_metadata.all_brokers().size() > 1;
+        const std::uint64_t sum = has_peers ? x_files.sum_of_log_ends() : last_sum;
+        if (sum != last_sum) {
+            changed();
+        }
+        watch_appends(sum);
+    };
+    const Duration shared = kAppendsIntervalPerBroker * std::ssize(x_metadata.all_brokers());
+    x_loop.run_after(std::clamp(shared, kAppendsInterval, kRoundInterval), x_life.guard(look));
 }
 
 void HistoryWatch::attach(std::function<void()> then) {
@@ -231,9 +252,7 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
         return;
     }
     if (!x_has_served) {
-        for (const std::size_t index : plan->old_directories) {
-            x_files.distrust(index);
-        }
+        x_files.distrust(plan->old_directories);
     }
     // The reads of a start would queue behind this write, so the next round makes it.
     if (x_on_ready && round->waiting.empty() && plan->ops.size() == 1 &&

@@ -1,6 +1,7 @@
 // Runs the rounds of metadata/history.h: reads the znodes, writes what the plan says, and stores
 // what the broker has to remember. A round follows every change that the broker hears of, so a
 // restore from before that change is recognized. Another round then confirms what the disks have stored.
+// Rounds also follow appends, so that a snapshot of a volume that lacks them is recognized.
 #pragma once
 
 #include <functional>
@@ -66,6 +67,7 @@ class HistoryWatch {
     void failed(zk::ErrorCode error, bool has_found_restore);
     void end_round();
     void stored();
+    void watch_appends(std::uint64_t last_sum);
     // Calls then once: when the result is called, or after the wait.
     std::function<void()> at_the_latest(Duration wait, std::function<void()> then);
 

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "broker/log/format/checkpoints.h"
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
+#include "lib/runtime/file_origins.h"
 
 namespace millrace::broker::server {
 
@@ -15,6 +17,14 @@ constexpr std::uint64_t kMemoryBytesMax = 64 << 10;
 
 Result<controller::BrokerMemory> read_memory(runtime::FileSystem& files, const std::string& path) {
     return controller::decode_memory(TRY(files.read_file(path, kMemoryBytesMax)));
+}
+
+// Each run of Millrace replaces the file of the memory, and Apache Kafka has none.
+bool was_copied(runtime::FileSystem& files, const std::string& directory, bool has_memory) {
+    auto* const origins = dynamic_cast<runtime::FileOrigins*>(&files);
+    return origins != nullptr &&
+           origins->is_copy(runtime::join_path(directory, log::kMetaPropertiesFile)) &&
+           (!has_memory || origins->is_copy(runtime::join_path(directory, kMemoryFile)));
 }
 
 }  // namespace
@@ -39,6 +49,8 @@ Result<std::optional<controller::BrokerMemory>> MemoryFiles::open(
                         memory.error().message);
         }
         x_copies.back().stored_write = memory ? memory->write : 0;
+        x_copies.back().was_copied =
+            was_copied(directory->runtime().files, directory->path(), memory.has_value());
         // A directory that has lost its meta.properties may come from another cluster.
         if (memory &&
             memory->cluster_id == directory->meta().cluster_id.value_or(memory->cluster_id) &&
@@ -61,17 +73,43 @@ std::vector<std::int64_t> MemoryFiles::stored_writes() const {
     return to_vector<std::int64_t>(x_copies, &Copy::stored_write);
 }
 
-void MemoryFiles::distrust(std::size_t index) {
-    Copy& copy = x_copies.at(index);
+std::uint64_t MemoryFiles::sum_of_log_ends() const {
+    std::uint64_t sum = 0;
+    for (const Copy& copy : x_copies) {
+        for (const log::PartitionLog* log : copy.directory->all()) {
+            sum += static_cast<std::uint64_t>(log->log_end_offset());
+        }
+    }
+    return sum;
+}
+
+void MemoryFiles::distrust(const std::vector<std::size_t>& old_directories) {
+    for (std::size_t index = 0; index < x_copies.size(); ++index) {
+        const bool is_old = std::ranges::count(old_directories, index) > 0;
+        if (std::exchange(x_copies[index].was_copied, false) || is_old) {
+            distrust(x_copies[index], is_old);
+        }
+    }
+}
+
+void MemoryFiles::distrust(Copy& copy, bool is_old) {
     const std::vector<log::PartitionLog*> logs = copy.directory->all();
     if (logs.empty() || std::exchange(copy.awaits_suspects, true)) {
         return;
     }
-    log_warning("log",
-                "log directory {} has gone back in time, as after a restore from a snapshot: its "
-                "{} is missing or older than the coordinators know. Its logs may lack acknowledged "
-                "records, and are compared with their replicas",
-                copy.directory->path(), kMemoryFile);
+    if (is_old) {
+        log_warning(
+            "log",
+            "log directory {} has gone back in time, as after a restore from a snapshot: its "
+            "{} is missing or older than the coordinators know. Its logs may lack acknowledged "
+            "records, and are compared with their replicas",
+            copy.directory->path(), kMemoryFile);
+    } else {
+        log_info("log",
+                 "log directory {} is a copy. The original may have taken more records, so its "
+                 "logs are compared with their replicas",
+                 copy.directory->path());
+    }
     for (log::PartitionLog* log : logs) {
         log->set_suspect(true);
     }

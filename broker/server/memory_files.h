@@ -27,8 +27,11 @@ class MemoryFiles {
     void store(const controller::BrokerMemory& memory);
     // See HistoryInput::stored.
     std::vector<std::int64_t> stored_writes() const;
-    // Makes the logs of a directory suspect. Its copy is the evidence, and stays until that is stored.
-    void distrust(std::size_t index);
+    // Makes the logs of these directories suspect, and of those that were copied since the last run.
+    // The file of each is the evidence, and stays until that is stored.
+    void distrust(const std::vector<std::size_t>& old_directories);
+    // It changes when a log grows.
+    std::uint64_t sum_of_log_ends() const;
     // Calls then when one directory has the last memory, or when none could store it.
     void when_stored(std::function<void()> then);
     // Calls then when no write is under way.
@@ -39,9 +42,11 @@ class MemoryFiles {
         log::LogDirectory* directory = nullptr;
         std::uint64_t begun = 0;  // the generation of its last write
         bool is_writing = false;
+        bool was_copied = false;  // the whole directory, by a person
         bool awaits_suspects = false;
         std::int64_t stored_write = 0;
     };
+    void distrust(Copy& copy, bool is_old);
     void write(Copy& copy);
     void written(Copy& copy, std::int64_t number, const Status& status);
     void tell_waiting();

@@ -18,6 +18,7 @@
 
 #include "lib/base/random.h"
 #include "lib/runtime/direct_files.h"
+#include "lib/runtime/file_origins.h"
 #include "lib/runtime/file_system.h"
 #include "lib/runtime/loop.h"
 #include "lib/runtime/volume.h"
@@ -188,6 +189,7 @@ class SimDisk {
 
 class SimFileSystem : public runtime::FileSystem,
                       public runtime::Volumes,
+                      public runtime::FileOrigins,
                       public runtime::DirectFiles {
  public:
     // The disk outlives it.
@@ -198,6 +200,7 @@ class SimFileSystem : public runtime::FileSystem,
     Result<std::unique_ptr<runtime::File>> open_direct(const std::string& path,
                                                        runtime::DirectWrites writes) override;
     bool is_coherent(const std::string& /*path*/) override { return true; }
+    bool is_copy(const std::string& path) override;
     Result<bool> is_present(const std::string& path) override;
     Result<std::vector<runtime::DirectoryEntry>> list(const std::string& directory) override;
     Status make_directories(const std::string& path) override;

@@ -221,6 +221,11 @@ Result<std::unique_ptr<File>> SimFileSystem::open_direct(const std::string& path
     return std::make_unique<SimFile>(x_disk, path, x_disk.find(path), writes);
 }
 
+bool SimFileSystem::is_copy(const std::string& path) {
+    const SimDisk::InodePtr file = x_disk.find(path);
+    return file != nullptr && file->is_copy;
+}
+
 Result<bool> SimFileSystem::is_present(const std::string& path) {
     x_disk.begin_call("inspect", path);
     TRY(alive());

@@ -17,6 +17,7 @@ struct SimDisk::Inode {
     std::set<std::uint64_t> given_up;     // sectors that a failed sync left as if they were clean
     std::set<std::uint64_t> unreadable;   // sectors, until they are written or cut off
     bool has_unreported_failure = false;  // by a sync of the volume
+    bool is_copy = false;                 // see runtime::FileOrigins
     // Of a folder.
     std::map<std::string, InodePtr> entries;
     std::map<std::string, InodePtr> durable_entries;
@@ -32,14 +33,15 @@ struct SimDisk::Inode {
         const auto bad = unreadable.lower_bound(from / kSectorBytes);
         return bad == unreadable.end() || *bad * kSectorBytes >= to;
     }
-    // What a snapshot of the frozen file system has.
-    InodePtr durable_copy() const {
+    // What a snapshot of the frozen file system has, or a copy of its files.
+    InodePtr durable_copy(bool is_by_file = false) const {
         auto copy = std::make_shared<Inode>();
         copy->is_directory = is_directory;
+        copy->is_copy = is_copy || is_by_file;
         copy->modified_millis = modified_millis;
         copy->bytes = copy->durable = bytes;
         for (const auto& [name, child] : entries) {
-            copy->entries[name] = copy->durable_entries[name] = child->durable_copy();
+            copy->entries[name] = copy->durable_entries[name] = child->durable_copy(is_by_file);
         }
         return copy;
     }

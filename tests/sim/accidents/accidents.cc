@@ -18,8 +18,9 @@ namespace {
 
 // On a small volume, the broker's reserve and spare file cost little memory.
 constexpr std::uint64_t kVolumeBytes = 4 << 20;
-// A broker recognizes a copy of its volume once the coordinators know that a later round of its
-// history is stored. The first two rounds that it stores may have begun too early to tell them.
+// A broker recognizes a snapshot of its volume once the coordinators know that a later round of its
+// history is stored, which is certain at the third. Before that, a snapshot equals the disk of a
+// broker that has crashed a moment earlier, so the volume is restored file by file instead.
 constexpr int kRoundsToRecognize = 3;
 constexpr int kAttemptsMax = 20;  // of an accident that is not possible yet
 
@@ -280,11 +281,8 @@ void ClusterAccidents::later(std::int64_t least_millis, std::int64_t most_millis
 }
 
 bool ClusterAccidents::can_lose(Needs needs) {
-    const auto is_old = [](const auto& file) { return file.second >= kRoundsToRecognize; };
     return !replicas().empty() &&
-           (needs != Needs::copy ||
-            (x_copy != nullptr && !x_rounds_since_copy.empty() && x_spares.covers_all() &&
-             std::ranges::all_of(x_rounds_since_copy, is_old)));
+           (needs != Needs::copy || (x_copy != nullptr && x_spares.covers_all()));
 }
 
 std::vector<ReplicaFiles> ClusterAccidents::replicas() {
@@ -377,8 +375,11 @@ std::string ClusterAccidents::restore_volume() {
     }
     x_world.crash(*x_victim, CrashKind::power);
     const SimDisk::InodePtr data = disk().find("/data");
-    data->entries = data->durable_entries = x_copy->durable_copy()->entries;
-    return "/data";
+    const auto is_recent = [](const auto& file) { return file.second < kRoundsToRecognize; };
+    const bool is_by_file =
+        x_rounds_since_copy.empty() || std::ranges::any_of(x_rounds_since_copy, is_recent);
+    data->entries = data->durable_entries = x_copy->durable_copy(is_by_file)->entries;
+    return is_by_file ? "/data from a copy of its files" : "/data from a snapshot";
 }
 
 std::string ClusterAccidents::spoil_segment() {

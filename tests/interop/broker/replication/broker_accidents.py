@@ -1,6 +1,8 @@
 """An accident of one replica does not spread: broker_accidents.py BINARIES [SCENE...]
 
-Log directories go back to a copy, a leader lacks committed records with and without an unclean election, and a disk hangs."""
+Log directories go back to a copy, a leader lacks committed records with and without an unclean election, and a disk hangs.
+The scene java_leader needs Apache Kafka, and runs only if it is named."""
+import json
 import os
 import re
 import shutil
@@ -8,11 +10,14 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 from harness.kafka_cluster import Cluster
-from harness.kafka_servers import Checks
+from harness.kafka_servers import Checks, kafka_jars
+from harness.servers.plain_cluster import call
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually, holds_within
+from harness.zk_servers import SKIPPED
 
 SETTINGS = ["min.insync.replicas=1", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=4000",
             "replica.lag.time.max.ms=3000", "log.segment.bytes=100"]
@@ -102,8 +107,83 @@ def old_volume(cluster, checks):
     checks.equal("when all disks go back, the partition is served", values(cluster, "shared"), ["old", "new1"])
 
 
+def confirmed_write(cluster, broker):
+    history = json.loads(re.search(r'\{.*"writes".*\}', cluster.shell("get", "/cluster/millrace_history"))[0])
+    return next(entry["stored"][0] for entry in history["writes"] if entry["broker"] == broker.id)
+
+
+def recent_copy(cluster, checks):
+    """All brokers are killed just after the copy. It is known by the times of its files, or else by a write of the history."""
+    _, intact, restored = cluster.brokers
+    history = restored.data / "millrace-history"
+    copied_history = restored.data.with_suffix(".copy") / history.name
+    for topic in ("files", "device"):
+        if topic == "files" and subprocess.check_output(["stat", "-c", "%W", restored.data]).strip() == b"0":
+            report_unchecked("recognizing a copy needs a file system with creation times")
+            continue
+        create(cluster, topic, 2, 1)
+        eventually(lambda: time.time() - history.stat().st_mtime > 1.5, what="the history rests")
+        snapshot(restored.data)
+        write(cluster, topic, "new1")
+        if topic == "device":
+            copied_history.touch()
+            eventually(lambda: confirmed_write(cluster, restored) > json.loads(copied_history.read_text())["write"], 10,
+                       what="a write of the history follows the append")
+        for broker in cluster.brokers:
+            broker.kill()
+        if topic == "files":
+            shutil.copy2(history, history.with_suffix(".new")).replace(copied_history)
+        restore(restored.data)
+        eventually(lambda: "[]" in cluster.shell("ls", "/brokers/ids"), what="the sessions end")
+        restored.start()
+        checks.check(f"{topic}: the old replica waits", holds_within(lambda: metric(restored, "partitions_awaiting_replicas") > 0, 10))
+        cluster.start()
+        settle(cluster, topic, intact.id, {1, 2})
+        checks.equal(f"{topic}: all records are served", values(cluster, topic), ["old", "new1"])
+
+
+def java_leader(cluster, checks):
+    """Kafka loses old segments. Our replica of "behind" has ended before the first one that is left."""
+    _, ours, java = cluster.brokers
+    topics = ("kept", "behind", "ordered")
+
+    def stored(topic):
+        return re.findall(r"old|new\d", "".join(path.read_text("latin-1") for path in sorted(ours.data.glob(f"{topic}-0/*.log*"))))
+
+    def delete_records(topic, offset):
+        order = [{"name": topic, "partitions": [{"partition_index": 0, "offset": offset}]}]
+        return call(java, "DeleteRecords", 1, topics=order, timeout_ms=15000)["topics"][0]["partitions"][0]["low_watermark"]
+
+    for topic in topics:
+        create(cluster, topic, 2, 1)
+    write(cluster, "kept", "new1", "new2")
+    write(cluster, "ordered", "new1", "new2")
+    ours.stop()
+    write(cluster, "behind", "new1", "new2")
+    delete_records("ordered", 1)
+    java.stop()
+    for path in [path for topic in topics[:2] for base in (0, 1) for path in java.data.glob(f"{topic}-0/{base:020}.*")]:
+        path.unlink()
+    java.start()
+    ours.settings += ["log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0", "log.segment.delete.delay.ms=0"]
+    ours.start()
+    for topic in topics:
+        settle(cluster, topic, 2, {1, 2})
+    checks.equal("DeleteRecords is answered", delete_records("ordered", 2), 2)
+    eventually(lambda: stored("ordered") == ["new2"], SECONDS, ignore=FileNotFoundError, what="it frees all space")
+    checks.equal("the intact copies stay", [stored("kept"), stored("behind")], [["old", "new1", "new2"], ["old", "new2"]])
+    checks.check("the broker warns", "may have lost them" in ours.log_text(1 << 30))
+    java.stop()
+    ours.stop()
+    starts = ours.data / "log-start-offset-checkpoint"
+    starts.write_text(starts.read_text().replace("kept 0 2", "kept 0 0"))
+    ours.start()
+    settle(cluster, "kept", 1, {1})
+    checks.equal("the steps of the manual serve them again", values(cluster, "kept"), ["old", "new1", "new2"])
+
+
 def unnoticed_loss(cluster, checks):
-    """The copy has the latest millrace-history, as if only Kafka had run since."""
+    """The directory has the latest millrace-history, like a snapshot of the device from just before a crash."""
     _, intact, restored = cluster.brokers
     for topic in ("quiet", "crashed", "busy"):
         create(cluster, topic, 1, 2)
@@ -190,10 +270,12 @@ def hanging_disk(cluster, checks):
 
 def main(binaries, *names):
     checks = Checks("broker_accidents")
-    for scene in (old_volume, unnoticed_loss, missed_election, hanging_disk):
-        if names and scene.__name__ not in names:
-            continue
-        with tempfile.TemporaryDirectory(prefix="accidents-") as folder, Cluster(binaries, folder, SETTINGS) as cluster:
+    scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, hanging_disk)
+    for scene in [scene for scene in (*scenes, java_leader) if scene.__name__ in names] or scenes:
+        java, jars = ([2], kafka_jars()) if scene is java_leader else ([], "")
+        if jars is None:
+            return SKIPPED
+        with tempfile.TemporaryDirectory(prefix="accidents-") as folder, Cluster(binaries, folder, SETTINGS, java, jars) as cluster:
             cluster.start(controller=0)
             try:
                 scene(cluster, checks)
