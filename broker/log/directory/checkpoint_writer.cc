@@ -139,6 +139,14 @@ void CheckpointWriter::save(std::span<const std::string_view> names) {
     }
 }
 
+void CheckpointWriter::postpone_all() {
+    x_postponed.insert(std::next(kCheckpointFiles.begin()), kCheckpointFiles.end());
+}
+
+void CheckpointWriter::save_postponed() {
+    save(std::vector(x_postponed.begin(), x_postponed.end()));
+}
+
 void CheckpointWriter::written(std::string_view name, const Status& status) {
     if (status) {
         x_postponed.erase(name);

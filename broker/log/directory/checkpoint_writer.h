@@ -37,6 +37,9 @@ class CheckpointWriter {
     // logs, before any file gets its name. Errors: io_error, disk_full, busy.
     Status write_all(runtime::Volume* volume = nullptr);
     void save(std::span<const std::string_view> names);
+    // For a start whose write_all has found no room. save_postponed tries until there is some.
+    void postpone_all();
+    void save_postponed();
     // Saves all files at the end of this turn.
     void save_all_soon();
     // A log comes back after a crash until its directory has been renamed, so its entries stay as

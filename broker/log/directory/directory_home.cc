@@ -4,12 +4,19 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/local_part.h"
 #include "broker/log/partition/log_parts.h"
-#include "lib/base/log.h"
 
 namespace millrace::broker::log {
+
+namespace {
+
+constexpr events::Kind kDirectoryOffline{"directory_offline", "log", LogLevel::error,
+                                         events::Weight::audit};
+
+}  // namespace
 
 DirectoryHome::DirectoryHome(runtime::Runtime& runtime, LogDirectoryOptions options, Logs logs)
     : x_runtime(runtime),
@@ -31,6 +38,11 @@ Status DirectoryHome::open() {
     auto& [loop, network, files, disk] = x_runtime;
     TRY(files.make_durable_directories(x_options.path));
     auto lock = files.lock(path_of(kLockFile));
+    // Kafka removes its lock file, and a full XFS creates none. This costs only a recovery.
+    if (!lock && lock.error().code == Errc::disk_full &&
+        files.rename(path_of(kCleanShutdownFile), path_of(kLockFile))) {
+        lock = files.lock(path_of(kLockFile));
+    }
     if (!lock && lock.error().code == Errc::busy) {
         return fail(Errc::busy, fmt::format("another broker uses log directory {}: {}",
                                             x_options.path, lock.error().message));
@@ -135,7 +147,8 @@ LogContext DirectoryHome::log_context() {
             .save_recovery_points = while_alive(save),
             .threads = x_threads,
             .journal = x_journal,
-            .direct_write_bytes = x_options.direct_write_bytes};
+            .direct_write_bytes = x_options.direct_write_bytes,
+            .events = x_options.events};
 }
 
 Status DirectoryHome::check_online() const {
@@ -149,7 +162,9 @@ void DirectoryHome::go_offline(const Error& error) {
     if (std::exchange(x_is_offline, true)) {
         return;
     }
-    log_error("log", "log directory {} goes offline: {}", x_options.path, error.to_string());
+    x_options.events.emit_at_once(
+        {kDirectoryOffline, events::of_cluster(),
+         fmt::format("log directory {} goes offline: {}", x_options.path, error.to_string())});
     x_space.ledger()->stop_waiting();
     for (PartitionLog* log : x_logs.all()) {
         log->take_offline(error);

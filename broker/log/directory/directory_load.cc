@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "broker/events/event.h"
 #include "broker/log/directory/journal_replay.h"
 #include "broker/log/directory/leftovers.h"
 #include "broker/log/files/file_queue.h"
@@ -14,7 +15,12 @@ namespace millrace::broker::log {
 
 namespace {
 
+constexpr events::Kind kRecordsMissing{"records_missing", "log", LogLevel::warning,
+                                       events::Weight::loss};
+
 constexpr std::uint64_t kMetaBytesMax = 64 << 10;
+// More than the largest segment, a part of which recovery may have to copy.
+constexpr std::uint64_t kRecoveryBytesMax = std::uint64_t{4} << 30;
 // Telling wakes another thread, which costs as much as opening a log that was closed in order.
 constexpr std::size_t kProgressSteps = 200;
 // A checkpoint file is written within this time after its content was collected.
@@ -24,6 +30,11 @@ std::optional<std::int64_t> modified_millis_of(const std::vector<runtime::Direct
                                                std::string_view name) {
     const auto found = std::ranges::find(entries, name, &runtime::DirectoryEntry::name);
     return found == entries.end() ? std::nullopt : std::optional(found->modified_millis);
+}
+
+std::int64_t checkpointed(const OffsetCheckpoint& offsets, const TopicPartition& partition) {
+    const auto found = offsets.find(partition);
+    return found == offsets.end() ? 0 : std::max<std::int64_t>(found->second, 0);
 }
 
 Status replay_and_report(runtime::FileSystem& files, const std::string& directory) {
@@ -59,6 +70,17 @@ Status save_after_recovery(CheckpointWriter& checkpoints, const std::string& dir
     }
     log_warning("log", "{}: cannot write the checkpoints: {}", directory,
                 written.error().to_string());
+    return {};
+}
+
+// Until these entries are removed, a new log of the same name takes no appends.
+Status forget_gone_logs(CheckpointWriter& checkpoints) {
+    Status written = checkpoints.write_all();
+    if (written || written.error().code != Errc::disk_full ||
+        !checkpoints.is_stored(kSuspectFile)) {
+        return written;
+    }
+    checkpoints.postpone_all();
     return {};
 }
 
@@ -244,9 +266,11 @@ Status DirectoryLoad::find_suspects(const OffsetCheckpoint& watermarks) {
         const bool is_shorter =
             committed != watermarks.end() && committed->second > log->log_end_offset();
         if (is_shorter) {
-            log_warning("log",
-                        "{} ends at offset {}, below its high watermark {}: records are missing",
-                        log->directory(), log->log_end_offset(), committed->second);
+            x_options.events.emit_at_once(
+                {kRecordsMissing, events::of_partition(log->partition()),
+                 fmt::format("{} ends at offset {}, below its high watermark {}: "
+                             "records are missing",
+                             log->directory(), log->log_end_offset(), committed->second)});
         }
         if (was_unsynced || is_shorter || earlier.contains(log->partition())) {
             log->set_suspect(true);
@@ -261,8 +285,12 @@ Status DirectoryLoad::find_suspects(const OffsetCheckpoint& watermarks) {
 
 Result<LoadedDirectory> DirectoryLoad::load() {
     TRY(read_meta());
-    TRY(remove_leftovers_if_short(x_files, x_options.path));
+    if (!x_home.space().ledger()->check(SpaceUse::recovery, kRecoveryBytesMax)) {
+        TRY(remove_leftovers(x_files, x_options.path));
+    }
     x_has_unsynced_mark = TRY(x_files.is_present(x_home.path_of(kUnsyncedMarkFile)));
+    TRY(replay_and_report(x_files, x_options.path));
+    x_home.space().recount();
     TRY(load_logs());
     // The mark of the last run has made its logs suspect, and that is stored now.
     if (x_has_unsynced_mark != x_options.acknowledges_unsynced) {
@@ -272,7 +300,6 @@ Result<LoadedDirectory> DirectoryLoad::load() {
 }
 
 Status DirectoryLoad::load_logs() {
-    TRY(replay_and_report(x_files, x_options.path));
     const auto entries = TRY(x_files.list(x_options.path));
     TRY(refuse_broken_links(x_options.path, entries));
     const auto read = [this](std::string_view name) {
@@ -283,10 +310,6 @@ Status DirectoryLoad::load_logs() {
     const auto watermarks = TRY(read(kHighWatermarkFile)).value_or(OffsetCheckpoint{});
     const auto cleaned = TRY(read(kCleanerFile)).value_or(OffsetCheckpoint{});
     TRY(take_clean_marker(entries));
-    const auto known = [](const OffsetCheckpoint& offsets, const TopicPartition& partition) {
-        const auto found = offsets.find(partition);
-        return found == offsets.end() ? 0 : std::max<std::int64_t>(found->second, 0);
-    };
     std::vector<Folder> folders = find_folders(entries);
     const std::int64_t checkpoint_millis =
         modified_millis_of(entries, kRecoveryPointFile).value_or(0);
@@ -295,10 +318,10 @@ Status DirectoryLoad::load_logs() {
         folder.hints.clean = x_loaded.was_clean;
         folder.hints.must_have_segment = true;
         TRY(find_recovery_point(folder, recovery_points, checkpoint_millis));
-        folder.hints.log_start_offset = known(starts, partition);
-        folder.hints.high_watermark = known(watermarks, partition);
+        folder.hints.log_start_offset = checkpointed(starts, partition);
+        folder.hints.high_watermark = checkpointed(watermarks, partition);
         if (cleaned.contains(partition) && !folder.is_future) {
-            folder.hints.cleaned_to = known(cleaned, partition);
+            folder.hints.cleaned_to = checkpointed(cleaned, partition);
         }
     }
     TRY(open_logs(folders));
@@ -309,20 +332,25 @@ Status DirectoryLoad::load_logs() {
         return !x_logs.of(Kind::current).contains(entry.first) &&
                !x_logs.of(Kind::future).contains(entry.first);
     };
-    const auto is_past = [this](const auto& entry) {
+    const auto is_past = [&](const auto& entry) {
         const auto log = x_logs.of(Kind::current).find(entry.first);
-        return log == x_logs.of(Kind::current).end() || log->second->cleaned_to() != entry.second;
+        return log == x_logs.of(Kind::current).end() ? !is_gone(entry)
+                                                     : log->second->cleaned_to() != entry.second;
     };
     const bool has_gone = (recovery_points && std::ranges::any_of(*recovery_points, is_gone)) ||
                           std::ranges::any_of(starts, is_gone) ||
                           std::ranges::any_of(watermarks, is_gone) ||
-                          std::ranges::any_of(cleaned, is_past);
+                          std::ranges::any_of(cleaned, is_gone);
     // Recovery does not verify what lies below the checkpoint, so nothing may be appended there.
     const auto is_shortened = [&](const PartitionLog* log) {
-        return log->log_end_offset() < known(*recovery_points, log->partition());
+        return log->log_end_offset() < checkpointed(*recovery_points, log->partition());
     };
-    if (has_gone || (recovery_points && std::ranges::any_of(x_logs.all(), is_shortened))) {
+    if (std::ranges::any_of(cleaned, is_past) ||
+        (recovery_points && std::ranges::any_of(x_logs.all(), is_shortened))) {
         return x_home.checkpoints().write_all();
+    }
+    if (has_gone) {
+        return forget_gone_logs(x_home.checkpoints());
     }
     // From now on the absence of this file means that it was lost, and not that all logs are new.
     if (!recovery_points && folders.empty()) {

@@ -59,9 +59,7 @@ struct DirectorySpace::Measurement {
             found.usable_bytes = as_signed(*usable);
         }
         found.reserve_bytes =
-            configured_reserve >= 0
-                ? configured_reserve
-                : kafka::default_disk_reserve(as_signed(figures.total_bytes.value_or(0)));
+            kafka::disk_reserve(configured_reserve, as_signed(figures.total_bytes.value_or(0)));
         figures.reserve_bytes = static_cast<std::uint64_t>(found.reserve_bytes);
     }
 
@@ -122,6 +120,12 @@ void DirectorySpace::measure_now(bool must_write) {
     measurement->must_write = must_write;
     measurement->run();
     take(*measurement);
+}
+
+void DirectorySpace::recount() {
+    const auto measurement = prepare();
+    measurement->measure();
+    x_ledger->measured(measurement->found);
 }
 
 bool DirectorySpace::give_up_spare() {
@@ -204,12 +208,12 @@ void DirectorySpace::report() {
         log_info("log", "log directory {} {}", x_path, state);
         return;
     }
-    log_warning("log",
-                "log directory {} {}. {} bytes are free, and the reserve is {}. Lower the "
-                "retention, delete a topic or enlarge the volume",
-                x_path, state,
-                x_figures.usable_bytes ? std::to_string(*x_figures.usable_bytes) : "Too few",
-                x_figures.reserve_bytes);
+    log_warning("log", "log directory {} {}. {} bytes are free, and the reserve is {}. {}", x_path,
+                state, x_figures.usable_bytes ? std::to_string(*x_figures.usable_bytes) : "Too few",
+                x_figures.reserve_bytes,
+                x_ledger->is_stalled() && x_figures.usable_bytes > x_figures.reserve_bytes
+                    ? "The disk refuses writes all the same, so check its free inodes and quotas"
+                    : "Lower retention.ms, delete a topic or enlarge the volume");
 }
 
 void DirectorySpace::release() {

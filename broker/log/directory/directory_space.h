@@ -42,10 +42,12 @@ class DirectorySpace {
     // A negative value stands for the default. It counts from the next measurement on.
     void set_reserve(std::int64_t bytes) { x_configured_reserve = bytes; }
 
-    // These three block. The volume may be null.
+    // These four block. The volume may be null.
     void open(std::shared_ptr<runtime::Volume> volume);
     // With must_write, a disk without a free byte gets half of the spare file.
     void measure_now(bool must_write);
+    // Measures, and leaves the spare file as it is.
+    void recount();
     // Returns whether the spare file had any bytes.
     bool give_up_spare();
 

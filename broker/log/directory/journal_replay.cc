@@ -414,6 +414,9 @@ Result<JournalReplay> replay_journal(runtime::FileSystem& files, const std::stri
         if (spare_file_bytes(files, directory) > 0) {
             resize_spare_file(files, directory, 0);
         }
+        for (const TopicPartition& partition : TRY(list_partitions(files, directory))) {
+            (void)empty_last_indexes(files, runtime::join_path(directory, partition.to_string()));
+        }
         replay = replay_and_remove(files, directory, mode);
     }
     if (!replay && replay.error().code == Errc::disk_full) {

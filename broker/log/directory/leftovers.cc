@@ -13,9 +13,6 @@ namespace millrace::broker::log {
 
 namespace {
 
-// More than the largest segment, a part of which recovery may have to copy.
-constexpr std::uint64_t kAmpleFreeBytes = std::uint64_t{4} << 30;
-
 void warn_unless_removed(const std::string& path, const Status& removed) {
     if (!removed && removed.error().code != Errc::not_found) {
         log_warning("log", "cannot remove {}: {}", path, removed.error().to_string());
@@ -86,9 +83,22 @@ Status remove_leftovers(runtime::FileSystem& files, const std::string& directory
     return {};
 }
 
-Status remove_leftovers_if_short(runtime::FileSystem& files, const std::string& directory) {
-    const bool is_short = files.free_bytes(directory).value_or(kAmpleFreeBytes) < kAmpleFreeBytes;
-    return is_short ? remove_leftovers(files, directory) : Status{};
+Status empty_last_indexes(runtime::FileSystem& files, const std::string& folder) {
+    std::optional<std::int64_t> last;
+    for (const runtime::DirectoryEntry& entry : TRY(files.list(folder))) {
+        const auto file = parse_segment_file_name(entry.name);
+        last = file && file->suffix == kLogSuffix && file->state.empty() ? file->base_offset : last;
+    }
+    if (!last) {
+        return {};
+    }
+    for (const std::string_view suffix : {kOffsetIndexSuffix, kTimeIndexSuffix}) {
+        const auto index =
+            TRY(files.open(runtime::join_path(folder, segment_file_name(*last, suffix)),
+                           runtime::OpenMode::read_write));
+        TRY(index->truncate(0));
+    }
+    return {};
 }
 
 }  // namespace millrace::broker::log

@@ -14,7 +14,8 @@ namespace millrace::broker::log {
 // holds the directory's lock, and has not loaded its logs. Errors: those of the disk.
 Status remove_leftovers(runtime::FileSystem& files, const std::string& directory);
 
-// Calls remove_leftovers, unless the volume has so much free space that they can wait.
-Status remove_leftovers_if_short(runtime::FileSystem& files, const std::string& directory);
+// Empties the offset index and the time index of a log's last segment, which every recovery builds
+// again. Blocks. Errors: those of the disk.
+Status empty_last_indexes(runtime::FileSystem& files, const std::string& folder);
 
 }  // namespace millrace::broker::log

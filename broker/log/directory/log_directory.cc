@@ -6,6 +6,7 @@
 #include "broker/log/directory/remote_topics.h"
 #include "broker/log/directory/retention_checks.h"
 #include "broker/log/directory/scrub.h"
+#include "broker/log/partition/full_disk.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/base/check.h"
 #include "lib/kafka/topic_name.h"
@@ -150,6 +151,10 @@ std::unique_ptr<LogDirectory> LogDirectory::offline_entry(runtime::Runtime& runt
     auto state = std::make_shared<State>(runtime, std::move(options));
     state->set_offline();
     return std::unique_ptr<LogDirectory>(new LogDirectory(std::move(state)));
+}
+
+events::Sink LogDirectory::sink() const {
+    return x_state->options().events;
 }
 
 const std::string& LogDirectory::path() const {
@@ -360,6 +365,10 @@ void LogDirectory::start() {
     state.every(
         options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
         [&state] { state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile}); });
+    state.checkpoints().save_postponed();
+    for (PartitionLog* log : state.logs.all()) {
+        write_postponed_files(log->parts());
+    }
     state.scrub.start();
     state.every(kFlushCheckMs, kFlushCheckMs, [&state] { state.check_every_second(); });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);

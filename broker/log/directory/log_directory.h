@@ -33,6 +33,7 @@ class LogDirectory {
     LogDirectory(const LogDirectory&) = delete;
     LogDirectory& operator=(const LogDirectory&) = delete;
 
+    events::Sink sink() const;
     const std::string& path() const;
     const runtime::Runtime& runtime() const;
     const DiskThreads& threads() const;

@@ -273,6 +273,36 @@ Status LogMove::append(const CopiedPiece& piece) {
     return {};
 }
 
+// Writes to an open file succeed even after somebody has removed it.
+Status LogMove::check_files() {
+    std::vector<std::shared_ptr<LogFile>> needed;
+    for (const auto& [base_offset, segment] : x_future->parts().segments()) {
+        needed.push_back(segment->log_file());
+        if (segment->txn_index().count() > 0) {
+            needed.push_back(segment->txn_index().file());
+        }
+    }
+    const auto is_whole = std::make_shared<bool>(true);
+    FileQueue& queue = *x_future->parts().queue();
+    TRY(queue.run([needed = std::move(needed), is_whole](runtime::FileSystem& files) -> Status {
+        for (const auto& file : needed) {
+            *is_whole &= file->harm() == LogFile::Harm::none && TRY(files.is_present(file->path()));
+        }
+        return {};
+    }));
+    queue.after(waiting([this, is_whole](const Status& /*done*/) -> Status {
+        if (*is_whole) {
+            x_phase = x_phase == Phase::syncing ? Phase::checked : x_phase;
+            return {};
+        }
+        log_warning("log", "{} has lost files, so the move starts over", x_future->directory());
+        end_pause();
+        x_phase = Phase::copying;
+        return x_future->truncate_fully_and_start_at(x_current.log_start_offset());
+    }));
+    return {};
+}
+
 Status LogMove::finish() {
     if (x_future->log_end_offset() < x_current.log_end_offset()) {
         if (++x_final_pieces > kFinalPiecesMax) {
@@ -293,6 +323,9 @@ Status LogMove::finish() {
         x_future->durability().synced_end() < x_future->log_end_offset() ||
         x_destination.is_changing(partition)) {
         return {};
+    }
+    if (x_phase == Phase::syncing) {
+        return check_files();
     }
     x_phase = Phase::renaming;
     x_is_waiting = true;

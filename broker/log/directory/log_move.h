@@ -41,7 +41,7 @@ class LogMove {
     bool has_failed() const { return x_current.failed() || x_future->failed(); }
 
  private:
-    enum class Phase { copying, checkpointing, ready, paused, syncing, renaming, moved };
+    enum class Phase { copying, checkpointing, ready, paused, syncing, checked, renaming, moved };
 
     // Wraps the callback of work on a thread. No step is taken until it has run.
     template <class Then>
@@ -56,6 +56,7 @@ class LogMove {
     void read(std::uint32_t piece_bytes);
     Status append(const CopiedPiece& piece);
     Status finish();
+    Status check_files();
 
     LogDirectory& x_source;
     LogDirectory& x_destination;

@@ -3,20 +3,23 @@
 #include <algorithm>
 
 #include "lib/base/random.h"
+#include "lib/runtime/write_back.h"
 
 namespace millrace::broker::log {
 namespace {
 
 constexpr std::string_view kSpareFile = "millrace.spare";
-constexpr std::uint64_t kSparePieceBytes = 1 << 20;
+constexpr std::uint64_t kSparePieceBytes = 256 << 10;
 
-// Zeros would take no room on a file system that compresses.
+// Zeros would take no room on a file system that compresses. btrfs frees only whole extents, so each
+// piece goes to the disk by itself.
 Status write_noise(runtime::File& file, std::uint64_t begin, std::uint64_t end) {
     Bytes noise(std::min(kSparePieceBytes, end - begin));
     std::ranges::generate(
         noise, [random = Random(end)]() mutable { return static_cast<std::byte>(random.next()); });
     for (std::uint64_t at = begin; at < end; at += noise.size()) {
         TRY(file.write_at(at, BytesView(noise).first(std::min(noise.size(), end - at))));
+        runtime::start_write_back(file, at, noise.size());
     }
     return file.sync_data();
 }

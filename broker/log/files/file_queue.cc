@@ -10,6 +10,14 @@
 
 namespace millrace::broker::log {
 
+namespace {
+
+std::string last_name_of(const std::string& path) {
+    return path.substr(path.rfind('/') + 1);
+}
+
+}  // namespace
+
 Status ignore_missing(Status status) {
     return status || status.error().code == Errc::not_found ? Status{} : status;
 }
@@ -30,6 +38,13 @@ void FileQueue::start_queueing(FileWriter& writer, Callback on_progress) {
     x_budget = writer.budget();
     x_space = writer.space();
     x_on_progress = std::move(on_progress);
+}
+
+bool FileQueue::postpones(const Status& written) {
+    const bool waits =
+        !written && written.error().code == Errc::disk_full && x_may_postpone && !x_budget;
+    x_has_postponed |= waits;
+    return waits;
 }
 
 void FileQueue::detach(bool completes) {
@@ -77,10 +92,15 @@ Status FileQueue::rename_folder(std::string path) {
     {
         const std::lock_guard lock(x_mutex);
         x_folder = path;
+        x_last_before_deletion = is_deleted_folder(last_name_of(path)) ? x_progress.queued : 0;
     }
     return run([this, path = std::move(path)](runtime::FileSystem& files) -> Status {
         const std::lock_guard moving(x_moving);
         const std::lock_guard naming(x_naming);
+        // A removed copy must not be created again and take the place of a log.
+        if (parse_partition_folder(last_name_of(path)) && !TRY(files.is_present(x_disk_folder))) {
+            return fail(Errc::io_error, x_disk_folder + " was removed while its move ended");
+        }
         TRY(files.rename(x_disk_folder, path));
         x_disk_folder = path;
         return {};
@@ -112,8 +132,8 @@ Status FileQueue::restore_folder(const Error& cause) {
     }
     if (!TRY(files.is_present(x_disk_folder))) {
         const std::string parent = runtime::parent_of(x_disk_folder);
-        if (!x_budget ||
-            !parse_partition_folder(x_disk_folder.substr(x_disk_folder.rfind('/') + 1)) ||
+        const std::string name = last_name_of(x_disk_folder);
+        if (!x_budget || !(parse_partition_folder(name) || parse_future_folder(name)) ||
             (!files.exists(runtime::join_path(parent, kRecoveryPointFile)) &&
              !files.exists(runtime::join_path(parent, kLockFile)))) {
             return fail(cause);
@@ -136,6 +156,15 @@ Status FileQueue::run(Operation operation) {
         x_entries.push_back({.operation = std::move(operation), .number = ++x_progress.queued});
     }
     return start();
+}
+
+void FileQueue::run_if_stalled(Operation makes_room) {
+    if (const std::lock_guard lock(x_mutex); x_status) {
+        x_entries.push_back({.operation = std::move(makes_room),
+                             .number = ++x_progress.queued,
+                             .is_only_for_stall = true});
+    }
+    (void)start();
 }
 
 void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
@@ -225,6 +254,9 @@ Status FileQueue::cut_padding() {
 }
 
 Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
+    if (entry.is_only_for_stall || (entry.file && entry.file->x_is_abandoned)) {
+        return {};
+    }
     if (entry.operation) {
         TRY(cut_padding());
         const Status status = entry.operation(x_open_files->files());
@@ -252,6 +284,27 @@ Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
     return {};
 }
 
+// The first entry has found no room. Succeeds if it is to be skipped, and otherwise fails with busy.
+Status FileQueue::meet_full_disk(std::span<Entry> entries, Error cause) {
+    // The changes to a deleted log must not hold up the deletion, which makes room.
+    if (const std::lock_guard lock(x_mutex); entries.front().number <= x_last_before_deletion) {
+        return {};
+    }
+    for (Entry& entry : entries) {
+        if (entry.is_only_for_stall && entry.operation) {
+            const Status made = entry.operation(x_open_files->files());
+            if (!made && made.error().code == Errc::io_error) {
+                return made;
+            }
+            if (!made) {
+                break;
+            }
+            entry.operation = nullptr;
+        }
+    }
+    return fail(Errc::busy, std::move(cause.message));
+}
+
 Status FileQueue::drain(const DirectWrites& direct) {
     const std::lock_guard draining(x_draining);
     std::vector<Entry> entries;
@@ -263,12 +316,7 @@ Status FileQueue::drain(const DirectWrites& direct) {
         lock.unlock();
         status = perform(*next, direct);
         if (!status && status.error().code == Errc::disk_full && x_space && x_space->note_stall()) {
-            status.error().code = Errc::busy;
-            // The appends of a deleted log must not hold up the deletion, which makes room.
-            if (const std::string path = folder();
-                next->file && is_deleted_folder(path.substr(path.rfind('/') + 1))) {
-                status = {};
-            }
+            status = meet_full_disk({next, entries.end()}, status.error());
         }
         lock.lock();
         if (!status) {

@@ -40,6 +40,11 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     void start_queueing(FileWriter& writer, Callback on_progress);
     // From now on only drain performs operations, so that any one thread may close the log.
     void stop_starting() { x_writer.reset(); }
+    // While its log is loaded, a file that can be built again need not find room. postpones says
+    // whether this is such a failure. The caller then keeps the content in memory.
+    void allow_postponing() { x_may_postpone = true; }
+    bool postpones(const Status& written);
+    bool has_postponed() const { return x_has_postponed; }
     // The log is gone. What is queued is dropped, unless it is to be completed.
     void detach(bool completes);
 
@@ -57,6 +62,8 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Status sync_folder();
     // Other logs may wait behind the operation, so it must be short.
     Status run(Operation operation);
+    // Runs the operation out of turn if an earlier one finds no room, and otherwise not at all.
+    void run_if_stalled(Operation makes_room);
     // Calls then in a later turn, when all that is queued now has been performed or has failed.
     void after(Callback then);
     // Later operations and syncs wait until the result is called. An error fails the queue.
@@ -111,6 +118,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
         std::vector<SharedBytes> pieces = {};
         std::size_t bytes = 0;
         std::uint64_t number = 0;
+        bool is_only_for_stall = false;
     };
     // The file that the last direct write has padded.
     struct Padded {
@@ -127,6 +135,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
                     const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
     Status perform(Entry& entry, const DirectWrites& direct);
+    Status meet_full_disk(std::span<Entry> entries, Error cause);
     Status restore_folder(const Error& cause);
     Status cut_padding();
     Status start();
@@ -146,6 +155,8 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Callback x_on_progress;
     std::vector<Waiter> x_waiters;
     std::size_t x_holds = 0;
+    bool x_may_postpone = false;
+    bool x_has_postponed = false;
     bool x_is_due = false;       // FileWriter is to start a job
     bool x_is_in_job = false;    // a job of FileWriter has it
     bool x_is_gathered = false;  // FileWriter's timer has it
@@ -154,6 +165,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     // This is the only lock that the loop takes, and it is never held during a call to the disk.
     mutable runtime::Mutex x_mutex;
     std::string x_folder;
+    std::uint64_t x_last_before_deletion = 0;  // of the operations
     std::vector<Entry> x_entries;
     Progress x_progress;
     Status x_status;

@@ -55,6 +55,9 @@ Status LogFile::create() {
     return x_queue->run(
         [self = shared_from_this(), name = x_name](runtime::FileSystem& files) -> Status {
             const std::lock_guard naming(self->x_queue->x_naming);
+            if (self->x_is_abandoned) {
+                return {};
+            }
             self->close();
             TRY(files.open(self->x_queue->disk_path(name), runtime::OpenMode::truncate));
             self->x_disk_name = name;
@@ -159,6 +162,9 @@ std::uint64_t LogFile::cut_memory(std::uint64_t size) {
 Status LogFile::truncate(std::uint64_t size) {
     const std::uint64_t cuts = cut_memory(size);
     return x_queue->run([self = shared_from_this(), cuts, size](runtime::FileSystem&) -> Status {
+        if (self->x_is_abandoned) {
+            return {};
+        }
         const auto descriptor = TRY(self->open_to_change(size));
         TRY(descriptor->file->truncate(size));
         self->note_written(cuts, size);
@@ -192,7 +198,7 @@ Status LogFile::rename(std::string name) {
         [self = shared_from_this(), name = std::move(name)](runtime::FileSystem& files) -> Status {
             FileQueue& queue = *self->x_queue;
             const std::lock_guard naming(queue.x_naming);
-            if (!self->x_disk_name.empty()) {
+            if (!self->x_disk_name.empty() && self->x_disk_name != name) {
                 TRY(ignore_missing(
                     files.rename(queue.disk_path(self->x_disk_name), queue.disk_path(name))));
                 self->x_disk_name = name;
@@ -209,6 +215,19 @@ Status LogFile::remove() {
         self->x_disk_name.clear();
         return ignore_missing(files.remove(self->x_queue->disk_path(name)));
     });
+}
+
+Status LogFile::abandon() {
+    const std::lock_guard naming(x_queue->x_naming);
+    if (!x_disk_name.empty() && !x_disk_name.ends_with(kDeletedSuffix)) {
+        const std::string name = x_disk_name + std::string(kDeletedSuffix);
+        TRY(ignore_missing(x_queue->x_open_files->files().rename(x_queue->disk_path(x_disk_name),
+                                                                 x_queue->disk_path(name))));
+        x_disk_name = name;
+    }
+    x_is_abandoned = true;
+    close();
+    return {};
 }
 
 Status LogFile::write(std::uint64_t cuts, std::uint64_t position,

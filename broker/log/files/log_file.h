@@ -56,6 +56,9 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     // For these two a missing file is not an error.
     Status rename(std::string name);
     Status remove();
+    // For FileQueue::run_if_stalled. Renames the file to NAME.deleted now, and drops the changes
+    // that are queued for it. Blocks.
+    Status abandon();
     // Closes the descriptor. The next use opens the file that has the name then.
     void close();
     // Frees the written bytes that are still in memory.
@@ -150,6 +153,7 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
 
     // Guarded by FileQueue::x_naming. The name is empty while the file is known not to exist.
     std::string x_disk_name;
+    bool x_is_abandoned = false;  // guarded by FileQueue::x_draining
 };
 
 }  // namespace millrace::broker::log

@@ -37,6 +37,9 @@ void SpaceLedger::measured(const Measured& measured) {
 }
 
 std::int64_t SpaceLedger::kept_from(SpaceUse use) const {
+    if (use == SpaceUse::recovery) {
+        return 0;
+    }
     if (use == SpaceUse::follower) {
         return x_reserve / 2;
     }
@@ -70,7 +73,7 @@ Status SpaceLedger::check_locked(SpaceUse use, std::int64_t bytes, std::int64_t 
     }
     return fail(Errc::disk_full,
                 fmt::format("the disk is too full: {} bytes are needed, {} are free, and {} are "
-                            "reserved; lower the retention, delete a topic or enlarge the volume",
+                            "reserved; lower retention.ms, delete a topic or enlarge the volume",
                             bytes, room, use == SpaceUse::producer ? std::max(kept, room) : kept));
 }
 

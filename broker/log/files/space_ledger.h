@@ -25,6 +25,7 @@ enum class SpaceLevel : std::uint8_t {
 enum class SpaceUse : std::uint8_t {
     bulk,
     compaction,  // bulk work that gives room back, so it goes on once producers are refused
+    recovery,    // an exception to the order: a start may use every byte
     producer,
     follower,  // it has to store what the leaders took before they reached their reserve
 };

@@ -75,8 +75,8 @@ Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {
 Result<std::optional<OffsetCheckpoint>> read_offset_checkpoint(runtime::FileSystem& files,
                                                                const std::string& path) {
     auto bytes = files.read_file(path, kCheckpointBytesMax);
-    // A bad block is damage too. But without the log starts, deleted records would be served again.
-    if (!bytes && is_failed_read(bytes.error()) && !path.ends_with(kLogStartFile) &&
+    // A bad block is damage too.
+    if (!bytes && is_failed_read(bytes.error()) &&
         files.open(path, runtime::OpenMode::read_write)) {
         bytes = read_replaceable_file(files, path, kCheckpointBytesMax);
     }

@@ -7,6 +7,7 @@
 #include "broker/log/files/read_queue.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
+#include "broker/log/format/tier_mark.h"
 #include "lib/base/limited_log.h"
 
 namespace millrace::broker::log {
@@ -19,6 +20,14 @@ constexpr std::int64_t kDescriptorPauseMaxMs = 100;
 // sendfile saves the copy.
 constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
 constexpr Duration kUnreadTime = 600s;
+
+// An outdated file must not stay, and a start builds a missing one from the batches. That is not
+// possible for the batches in a bucket.
+bool postpones_epochs(LogHome& home, const Status& written) {
+    return !written && home.queue()->postpones(written) &&
+           !home.context().files.is_present(home.path_of(kTierMarkFile)).value_or(true) &&
+           home.queue()->remove(std::string(kLeaderEpochFile));
+}
 
 }  // namespace
 
@@ -340,8 +349,12 @@ void Durability::save_epochs() {
 
 Status Durability::write_epochs() {
     const std::string name(kLeaderEpochFile);
-    TRY(x_home.queue()->write_file(name + ".tmp", to_bytes(encode_leader_epochs(x_epochs))));
+    Status written =
+        x_home.queue()->write_file(name + ".tmp", to_bytes(encode_leader_epochs(x_epochs)));
     x_unsynced.directory = true;
+    if (!written) {
+        return postpones_epochs(x_home, written) ? Status{} : written;
+    }
     return x_home.queue()->rename(name + ".tmp", name);
 }
 
@@ -363,10 +376,15 @@ void Durability::await_checkpoints() {
 
 Status Durability::sync_all(SyncBy sync_by) {
     const Job job = make_job();
-    const SyncWork work = make_work(sync_by == SyncBy::log ? &job : nullptr);
+    SyncWork work = make_work(sync_by == SyncBy::log ? &job : nullptr);
     TRY(work.write());
     TRY(work.queue->remove_padding());
-    TRY(work.sync_each(x_home.context().files));
+    Status synced = work.sync_each(x_home.context().files);
+    if (work.replacement && postpones_epochs(x_home, synced)) {
+        work.replacement.reset();
+        synced = work.sync_each(x_home.context().files);
+    }
+    TRY(std::move(synced));
     x_unsynced = {};
     note_synced(job);
     note_written();

@@ -11,7 +11,9 @@ LogHome::LogHome(LogContext context, TopicPartition partition, std::string direc
       x_partition(std::move(partition)),
       x_directory(std::move(directory)),
       x_config(config),
-      x_queue(std::make_shared<FileQueue>(x_context.writer.open_files(), x_directory)) {}
+      x_queue(std::make_shared<FileQueue>(x_context.writer.open_files(), x_directory)) {
+    x_queue->allow_postponing();
+}
 
 std::string LogHome::path_of(std::string_view name) const {
     return runtime::join_path(x_directory, name);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
+#include "broker/log/partition/full_disk.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/look_up.h"
 #include "broker/log/partition/truncation.h"
@@ -11,6 +13,9 @@
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kRecordsExpired{"records_expired", "log", LogLevel::info,
+                                       events::Weight::audit};
 
 constexpr std::size_t kIndexesLoadedAtOnce = 16;
 
@@ -23,11 +28,12 @@ SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
 Result<bool> retain(LogParts& log) {
     const SegmentSet& segments = log.segments();
     const std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
-    const RetentionPlan plan = plan_retention(facts, log.config(),
-                                              {.log_start = segments.start_offset(),
-                                               .high_watermark = segments.high_watermark(),
-                                               .now_millis = log.now_millis(),
-                                               .has_remote_part = segments.has_remote_part()});
+    const RetentionPlan plan =
+        plan_retention(facts, log.config(),
+                       {.log_start = log.doubts().kept_files.empty() ? segments.start_offset() : 0,
+                        .high_watermark = segments.high_watermark(),
+                        .now_millis = log.now_millis(),
+                        .has_remote_part = segments.has_remote_part()});
     if (plan.drop == 0) {
         return false;
     }
@@ -37,11 +43,19 @@ Result<bool> retain(LogParts& log) {
     const auto last = std::next(segments.begin(), static_cast<std::ptrdiff_t>(plan.drop));
     CHECK(last != segments.end());
     const std::int64_t start = last->first;
-    log_info("log", "{}: {} segments below offset {} are deleted: {}", log.partition().to_string(),
-             plan.drop, start, plan.reason);
+    log_debug("log", "{}: {} segments below offset {} are deleted: {}", log.partition().to_string(),
+              plan.drop, start, plan.reason);
+    if (start > segments.start_offset()) {
+        log.context().events.emit(
+            {kRecordsExpired, events::of_partition(log.partition()), "records are deleted",
+             fmt::format("offsets {} to {}", segments.start_offset(), start - 1),
+             fmt::format("{} (retention.ms={}, retention.bytes={})", plan.reason,
+                         log.config().retention_ms, log.config().retention_bytes)});
+    }
     if (log.tier().is_marked()) {  // or a restart would look for these records in the bucket
         TRY(log.tier().write_mark({std::max(start, segments.start_offset()), start}));
     }
+    delete_early_if_stalled(log, start);
     TRY(drop_segments_below(log, start));
     log.raise_start(start);
     log.durability().write_soon();  // tells the owner: a follower names its log start to its leader
@@ -85,6 +99,12 @@ std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64
             fact.largest_timestamp = at->second->largest_timestamp().timestamp;
         } else {
             fact.largest_timestamp = now_millis;
+        }
+    }
+    // Damage may hide the newest records of a segment, which other replicas still have.
+    for (std::size_t next = facts.size(); next-- > 1;) {
+        if (SegmentFacts& fact = facts[next - 1]; segments.at(fact.base_offset).damage()) {
+            fact.largest_timestamp = std::max(fact.newest_millis(), facts[next].newest_millis());
         }
     }
     return facts;

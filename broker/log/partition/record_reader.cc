@@ -21,6 +21,7 @@ constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
 constexpr Duration kParkedFor = 5s;
 constexpr std::size_t kListedBatchesMax = 8192;
 constexpr std::size_t kListingWindow = 4096;
+constexpr std::uint32_t kCopiedReadBytesMax = 64 << 10;
 constexpr std::uint64_t kLargeReadBytes = 256 << 10;
 
 // A batch without records is only a header, so nearly all other stretches are told by their size.
@@ -188,6 +189,22 @@ std::uint64_t estimate_read(LogParts& log, const ReadRequest& range) {
     return std::max<std::uint64_t>(1, std::min<std::uint64_t>(rest, range.max_bytes));
 }
 
+// Otherwise a stream would have to wake a thread for each short stretch of such a file.
+Status copy_unless_sendable(LogFile& file, Records& records) {
+    if (records.file_bytes > kCopiedReadBytesMax ||
+        runtime::ReadPermit(*records.file).is_granted()) {
+        return {};
+    }
+    const std::size_t size = records.file_bytes;
+    const SharedBuffer buffer(size);
+    if (TRY(file.read_at(records.position, {buffer.data(), size})) == size) {
+        records.memory.insert(records.memory.begin(), buffer.share(0, size));
+        records.file = nullptr;
+        records.file_bytes = 0;
+    }
+    return {};
+}
+
 // A view that may not block also refuses to verify much.
 Result<Records> collect_records(LogView& view, const RecordRequest& request) {
     ReadResult read = TRY(find_stretch(view, request));
@@ -223,6 +240,7 @@ Result<Records> collect_records(LogView& view, const RecordRequest& request) {
     records.memory = std::move(parts.memory);
     if (records.file_bytes > 0) {
         records.file = TRY(file.open());
+        TRY(view.may_block() ? copy_unless_sendable(file, records) : Status{});
     }
     return records;
 }

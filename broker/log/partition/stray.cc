@@ -68,14 +68,13 @@ Status copy_piece(runtime::FileSystem& files, Segment& segment, const Piece& pie
 
 // A large copy leaves room for the small files that the start still has to write.
 Status check_room(LogParts& log, std::uint64_t bytes) {
-    const std::uint64_t free = log.context().files.free_bytes(log.directory()).value_or(UINT64_MAX);
-    if (bytes <= kCopyBytes || free >= bytes + kCopyBytes) {
+    if (bytes <= kCopyBytes || log.gate().space()->check(SpaceUse::recovery, bytes + kCopyBytes)) {
         return {};
     }
     return fail(Errc::disk_full,
-                fmt::format("{}: setting records aside needs {} free bytes, and there are {}. "
-                            "Enlarge the volume or free that space, and start the broker again",
-                            log.directory(), bytes + kCopyBytes, free));
+                fmt::format("{}: setting records aside needs {} free bytes. Enlarge the volume or "
+                            "free that space, and start the broker again",
+                            log.directory(), bytes + kCopyBytes));
 }
 
 std::string stray_segment_path(const std::string& folder, std::int64_t base_offset) {

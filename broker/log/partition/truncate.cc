@@ -24,6 +24,14 @@ void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& se
         if (!alive) {
             return;  // the folder is gone, or was closed: what is left goes at the next load
         }
+        alive->queue()->run_if_stalled([paths](runtime::FileSystem& files) {
+            for (const std::string& path : paths) {
+                if (path.ends_with(std::string(kLogSuffix).append(kDeletedSuffix))) {
+                    (void)files.remove(path);
+                }
+            }
+            return Status{};
+        });
         // The files have these names only when the queue has renamed them.
         alive->queue()->after(
             [remover = alive->context().remover.weak_from_this(), paths](const Status&) {
@@ -60,6 +68,7 @@ Status cut_files(LogParts& log, TruncationPlan plan) {
     }
     TRY(drop_segments_behind(log, plan.active->base_offset()));
     TRY(log.segments().active().take_cut(*plan.active));
+    TRY(plan.aborted ? log.segments().active().txn_index().replace(*plan.aborted) : Status{});
     const bool lowers_start = new_end < log.segments().start_offset();
     log.segments().note_truncation(std::min(log.segments().start_offset(), new_end), new_end);
     if (log.epochs().truncate_end(new_end)) {

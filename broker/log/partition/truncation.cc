@@ -3,6 +3,7 @@
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/look_up.h"
 #include "broker/log/partition/replay.h"
+#include "broker/log/segment/segment_walk.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {
@@ -53,6 +54,24 @@ Result<TruncationPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::in
     return fail(segment.note_damage(*found.fault));
 }
 
+// The aborted transactions whose markers lie in a segment below an offset.
+Result<std::vector<AbortedEntry>> find_aborted(ProducerReplay& producers, Segment& segment,
+                                               std::int64_t end_offset) {
+    TRY(producers.rebuild(segment.base_offset()));
+    producers.note_replicated(segment.base_offset());
+    std::vector<AbortedEntry> found;
+    SegmentWalk walk(segment);
+    while (const auto header = TRY(walk.next())) {
+        if (header->base_offset >= end_offset) {
+            break;
+        }
+        if (const auto aborted = TRY(producers.apply(walk.cursor(), *header))) {
+            found.push_back(*aborted);
+        }
+    }
+    return found;
+}
+
 }  // namespace
 
 Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
@@ -68,6 +87,11 @@ Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last
     const Snapshots& all = view.source().snapshots;
     ProducerReplay producers(view, {all.begin(), all.upper_bound(std::min(new_end, last_snapshot))},
                              false);
+    TxnIndex& stored = at->second->txn_index();
+    if (const auto entries = stored.all(); !entries && entries.error().code == Errc::malformed) {
+        plan.aborted = TRY(find_aborted(producers, *at->second, new_end));
+        stored = TxnIndex(stored.file(), 0);  // only in the view
+    }
     TRY(producers.rebuild_with_recent(new_end));
     plan.end_offset = new_end;
     plan.active =

@@ -19,6 +19,8 @@ struct TruncationPlan {
     ProducerState producers = {};
     Snapshots snapshots = {};       // those that stay
     bool is_behind_damage = false;  // the reason why planning has failed
+    // The transaction index of the active segment, if the stored one cannot be read.
+    std::optional<std::vector<AbortedEntry>> aborted = std::nullopt;
 };
 
 // Runs on a view that begins with the first segment of the log. Snapshots above last_snapshot are

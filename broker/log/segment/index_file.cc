@@ -44,7 +44,9 @@ Status IndexFile::append(BytesView entry) {
     CHECK(entry.size() == x_entry_bytes);
     x_tail.insert(x_tail.end(), entry.begin(), entry.end());
     x_last.assign(entry.begin(), entry.end());
-    return x_tail.size() + x_entry_bytes <= kTailBytesMax ? Status{} : write_tail();
+    // A tail that has found no room is longer, and is tried again only now and then.
+    const std::size_t step = kTailBytesMax - kTailBytesMax % x_entry_bytes;
+    return x_tail.size() < step || x_tail.size() % step != 0 ? Status{} : write_tail();
 }
 
 Status IndexFile::take_entries(const IndexFile& rebuilt) {
@@ -149,7 +151,14 @@ Status IndexFile::take_cut(const IndexFile& cut) {
 
 Status IndexFile::write_tail() {
     if (!x_tail.empty() && !x_is_detached) {
-        TRY(x_file->write_at(x_stored * x_entry_bytes, x_tail));
+        Status written = x_file->write_at(x_stored * x_entry_bytes, x_tail);
+        // A time index that ends early could pass for a whole one, so the file is emptied.
+        if (!written && x_file->queue().postpones(written)) {
+            x_tail = TRY(entries(0, count()));
+            x_stored = 0;
+            return x_file->create();
+        }
+        TRY(std::move(written));
         x_stored += x_tail.size() / x_entry_bytes;
         x_tail.clear();
     }

@@ -1,0 +1,65 @@
+#include "broker/log/partition/full_disk.h"
+
+#include "broker/log/format/file_names.h"
+
+namespace millrace::broker::log {
+namespace {
+
+// The list of segments cannot be written first. The .deleted indexes stay instead, and tell a start
+// after a crash that the segments are not missing.
+struct EarlyDeletion {
+    std::string folder;
+    std::int64_t start = 0;
+    std::vector<std::shared_ptr<LogFile>> dropped = {};
+
+    Status operator()(runtime::FileSystem& files) const {
+        // The first segment that stays may exist only in the queue, and its name tells the log end.
+        const std::string first = runtime::join_path(folder, segment_file_name(start, kLogSuffix));
+        TRY(files.open(first, runtime::OpenMode::create));
+        TRY(as_failed_sync(files.sync_directory(folder)));
+        for (const auto& file : dropped) {
+            TRY(file->abandon());
+        }
+        TRY(as_failed_sync(files.sync_directory(folder)));
+        for (const runtime::DirectoryEntry& entry : TRY(files.list(folder))) {
+            const auto name = parse_segment_file_name(entry.name);
+            if (name && name->base_offset < start &&
+                (name->suffix == kSnapshotSuffix ||
+                 (name->suffix == kLogSuffix && name->state == kDeletedSuffix))) {
+                TRY(ignore_missing(files.remove(runtime::join_path(folder, entry.name))));
+            }
+        }
+        return as_failed_sync(files.sync_directory(folder));
+    }
+};
+
+}  // namespace
+
+// The changes of a compaction, of tiering and of a truncation must keep their order.
+void delete_early_if_stalled(LogParts& log, std::int64_t base_offset) {
+    if (log.config().cleanup_compact || log.segments().cleaned_to() || log.tier().is_marked() ||
+        !log.durability().is_settled() || log.durability().checkpoint_limit() != kNoLimit ||
+        log.queue()->is_held()) {
+        return;
+    }
+    EarlyDeletion deletion{log.directory(), base_offset};
+    for (auto at = log.segments().begin(); at->first < base_offset; ++at) {
+        std::ranges::move(at->second->files_to_sync(true), std::back_inserter(deletion.dropped));
+    }
+    log.queue()->run_if_stalled(std::move(deletion));
+}
+
+// These calls only queue, and a failure of the queue takes the log offline.
+void write_postponed_files(LogParts& log) {
+    if (!log.queue()->has_postponed() || !log.life().is_working()) {
+        return;
+    }
+    for (const auto& [base_offset, segment] : log.segments()) {
+        if (segment.get() != &log.segments().active() && segment->has_indexes()) {
+            (void)segment->seal();
+        }
+    }
+    log.durability().save_epochs();
+}
+
+}  // namespace millrace::broker::log
