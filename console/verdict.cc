@@ -94,10 +94,12 @@ void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
         } else if (use > DiskUse::normal) {
             add(use == DiskUse::nearly_full,
                 fmt::format(
-                    "The disk of the log directory {} of broker {} is {}: {} of {} are free. Millrace refuses producers at its reserve, by default {}.",
+                    "The disk of the log directory {} of broker {} is {}: {} of {} are free. Millrace refuses producers at its reserve{} {}.",
                     directory.path, id, use == DiskUse::filling ? "filling" : "nearly full",
                     size_text(directory.usable_bytes), size_text(directory.total_bytes),
-                    size_text(kafka::default_disk_reserve(directory.total_bytes))));
+                    directory.reserve_bytes < 0 ? ", by default" : " of",
+                    size_text(
+                        kafka::disk_reserve(directory.reserve_bytes, directory.total_bytes))));
         }
     }
 }
@@ -199,8 +201,8 @@ DiskUse disk_use(const LogDirectory& directory) {
     const auto free = static_cast<double>(directory.usable_bytes);
     const auto total = static_cast<double>(directory.total_bytes);
     if (free < kNearlyFullShare * total ||
-        directory.usable_bytes <
-            kafka::disk_resume_mark(kafka::default_disk_reserve(directory.total_bytes))) {
+        directory.usable_bytes < kafka::disk_resume_mark(kafka::disk_reserve(
+                                     directory.reserve_bytes, directory.total_bytes))) {
         return DiskUse::nearly_full;
     }
     const bool is_filling =

@@ -53,7 +53,7 @@ void add_disk_troubles(Node& node, json& status) {
         if (directory->space().level >= log::SpaceLevel::full) {
             status["fullDirectories"].push_back(directory->path());
         }
-        if (directory->oldest_write_age() > node.settings().replica_lag_max) {
+        if (node.replicas() != nullptr && node.replicas()->hangs(*directory)) {
             status["hangingDirectories"].push_back(directory->path());
         }
     }

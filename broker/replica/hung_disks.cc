@@ -17,6 +17,15 @@ DiskState next_disk_state(DiskState state, Duration oldest_write, Duration lag_m
     return oldest_write > lag_max ? DiskState::hanging : state;
 }
 
+HungDisks::HungDisks(ReplicaSet& replicas, std::function<void()> notify_controller)
+    : x_replicas(replicas),
+      x_hand_over(replicas.surroundings().loop, replicas, std::move(notify_controller)) {
+    replicas.set_hang_check([this](const log::LogDirectory& directory) {
+        const auto disk = x_disks.find(&directory);
+        return disk != x_disks.end() && disk->second.state == DiskState::hanging;
+    });
+}
+
 bool HungDisks::check() {
     bool has_changed = false;
     for (log::LogDirectory* directory : x_replicas.directories()) {
@@ -56,14 +65,15 @@ bool HungDisks::check() {
 void HungDisks::hand_over_if_full(log::LogDirectory& directory, Disk& disk) {
     constexpr Duration kPause = 60s;  // the other brokers may be full too
     const Instant now = x_replicas.surroundings().loop.now();
-    if (directory.space().level != log::SpaceLevel::exhausted || now < disk.next_hand_over) {
+    if (directory.space().level != log::SpaceLevel::exhausted) {
         return;
     }
-    disk.next_hand_over = now + kPause;
+    std::erase_if(disk.next_hand_over, [now](const auto& next) { return next.second <= now; });
     for (const log::PartitionLog* log : directory.all()) {
         Partition* partition = x_replicas.find(log->partition());
         if (partition != nullptr && partition->leadership().isr.size() > 1 &&
-            !kafka::is_internal_topic(partition->id().topic)) {
+            !kafka::is_internal_topic(partition->id().topic) &&
+            disk.next_hand_over.try_emplace(partition->id(), now + kPause).second) {
             x_hand_over.begin(*partition, "its disk is full");
         }
     }

@@ -17,9 +17,10 @@ DiskState next_disk_state(DiskState state, Duration oldest_write, Duration lag_m
 
 class HungDisks {
  public:
-    HungDisks(ReplicaSet& replicas, std::function<void()> notify_controller)
-        : x_replicas(replicas),
-          x_hand_over(replicas.surroundings().loop, replicas, std::move(notify_controller)) {}
+    HungDisks(ReplicaSet& replicas, std::function<void()> notify_controller);
+    ~HungDisks() { x_replicas.set_hang_check(nullptr); }
+    HungDisks(const HungDisks&) = delete;
+    HungDisks& operator=(const HungDisks&) = delete;
 
     // To be called every second. Returns whether a directory has begun or ceased to hang.
     bool check();
@@ -31,14 +32,14 @@ class HungDisks {
     struct Disk {
         DiskState state = DiskState::answering;
         std::optional<Instant> stalled_since;  // its writes wait for room
-        Instant next_hand_over{};
+        std::map<kafka::TopicPartition, Instant> next_hand_over;
     };
 
     void hand_over_if_full(log::LogDirectory& directory, Disk& disk);
 
     ReplicaSet& x_replicas;
     HandOver x_hand_over;
-    std::map<log::LogDirectory*, Disk> x_disks;
+    std::map<log::LogDirectory*, Disk, std::less<>> x_disks;
 };
 
 }  // namespace millrace::broker::replica

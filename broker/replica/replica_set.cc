@@ -204,8 +204,7 @@ log::LogDirectory* ReplicaSet::directory_for(const kafka::TopicPartition& id) {
         return preferred->second;
     }
     const auto burden = [this](const log::LogDirectory* directory) {
-        return std::tuple(directory->oldest_write_age() > x_around.lag_max,
-                          directory->space().level, directory->log_count());
+        return std::tuple(hangs(*directory), directory->space().level, directory->log_count());
     };
     log::LogDirectory* best = nullptr;
     for (log::LogDirectory* directory : x_directories) {

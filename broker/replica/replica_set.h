@@ -56,6 +56,13 @@ class ReplicaSet {
     void set_bucket_gate(std::function<bool(const Partition&)> awaits) {
         x_around.awaits_bucket = std::move(awaits);
     }
+    // HungDisks decides which directories hang. Without it, none does.
+    void set_hang_check(std::function<bool(const log::LogDirectory&)> check) {
+        x_hang_check = std::move(check);
+    }
+    bool hangs(const log::LogDirectory& directory) const {
+        return x_hang_check && x_hang_check(directory);
+    }
     const Surroundings& surroundings() const { return x_around; }
     Hold& hold() const { return *x_around.hold; }
     log::Mover& mover() { return x_mover; }
@@ -88,6 +95,7 @@ class ReplicaSet {
     std::vector<log::LogDirectory*> x_directories;
     Surroundings x_around;
     log::Mover x_mover;
+    std::function<bool(const log::LogDirectory&)> x_hang_check;
     std::map<kafka::TopicPartition, log::LogDirectory*> x_preferred;  // at most kPreferredMax
     std::map<kafka::TopicPartition, std::unique_ptr<Partition>> x_partitions;
     // Every request looks its partitions up. The names point into the keys of x_partitions.
