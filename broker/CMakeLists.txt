@@ -1,6 +1,7 @@
 set(MILLRACE_OPTIMISATION millrace_without_unwinding)
 
 # Lowest layer first.
+add_subdirectory(events)
 add_subdirectory(journal)
 add_subdirectory(log)
 add_subdirectory(tier/format)

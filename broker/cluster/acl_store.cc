@@ -1,6 +1,8 @@
 #include "broker/cluster/acl_store.h"
 
 #include "broker/cluster/coordinator_errors.h"
+#include "broker/events/event.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/zk/path.h"
 
@@ -10,9 +12,11 @@ namespace {
 using kafka::PatternType;
 using kafka::ResourcePattern;
 
+constexpr events::Kind kAclChanged{"acl_changed", "acl", LogLevel::info, events::Weight::audit};
+constexpr events::Kind kAclRead{"acl_read", "acl", LogLevel::info, events::Weight::audit};
+
 constexpr Duration kCatchUpMax = 1s;
 constexpr Duration kLoadPause = 1s;
-constexpr Duration kAttemptPause = 20ms;  // at least; up to five times as long, at random
 constexpr Duration kPurgeEvery = 10s;
 constexpr std::size_t kPurgedMax = 1'000;  // at a time, in each folder
 
@@ -20,10 +24,31 @@ Error no_session() {
     return {Errc::timed_out, "the broker has no session with the coordinators; try again"};
 }
 
+// Emits the event for each entry that only one of the two sets has.
+void report_acls(const events::Sink& sink, const kafka::ResourcePattern& pattern,
+                 const acl::Entries& before, const acl::Entries& after, events::Event event) {
+    for (const bool is_created : {false, true}) {
+        event.what = is_created ? "an ACL is created" : "an ACL is deleted";
+        for (const kafka::AclEntry& entry : is_created ? after : before) {
+            if (!(is_created ? before : after).contains(entry)) {
+                event.subject = events::of_cluster(fmt::format(
+                    "{} {} from {} to {} on {}:{}:{}", pascal_name(entry.permission),
+                    entry.principal, entry.host, pascal_name(entry.operation),
+                    pascal_name(pattern.type), constant_name(pattern.pattern_type), pattern.name));
+                sink.emit(event);
+            }
+        }
+    }
+}
+
 }  // namespace
 
-AclStore::AclStore(runtime::Loop& loop, const settings::BrokerSettings& settings)
+AclStore::AclStore(runtime::Loop& loop, Znodes znodes, const settings::BrokerSettings& settings,
+                   std::function<bool()> is_controller, events::Sink sink)
     : x_loop(loop),
+      x_znodes(std::move(znodes)),
+      x_is_controller(std::move(is_controller)),
+      x_sink(sink),
       x_authorizer({.super_users = *kafka::parse_principals(settings.super_users),
                     .allow_without_acl = settings.allow_without_acl}) {}
 
@@ -78,10 +103,6 @@ void AclStore::detach() {
     x_first_load = {};
     x_will_load = false;
     x_loop.cancel(x_purge_timer);
-    for (Batch& batch : std::exchange(x_batches, {})) {
-        batch.outcomes.resize(batch.edits.size(), fail(no_session()));
-        batch.then(batch.edits, batch.outcomes);
-    }
 }
 
 void AclStore::all_read() {
@@ -108,14 +129,13 @@ void AclStore::load() {
     x_will_load = false;
     x_notice_folders.clear();
     for (const std::string& folder : acl::all_folders()) {
-        x_client->create_without_data(folder, zk::open_acl(), zk::CreateMode::persistent,
-                                      reading([this](const zk::Answer<zk::Created>& created) {
-                                          if (!created.ok() &&
-                                              created.error != zk::ErrorCode::node_exists &&
-                                              acl::is_worth_retrying(created.error)) {
-                                              load_later();
-                                          }
-                                      }));
+        x_client->create_without_data(
+            folder, zk::open_acl(), zk::CreateMode::persistent,
+            reading([this](const zk::Answer<zk::Created>& created) {
+                if (created.error == zk::ErrorCode::no_node || is_transient(created.error)) {
+                    load_later();
+                }
+            }));
     }
     for (const PatternType pattern_type : acl::kPatternTypes) {
         list_notices(pattern_type);
@@ -200,6 +220,12 @@ void AclStore::read_pattern(const ResourcePattern& pattern) {
         if (stored.ok() && entries->empty()) {
             log_warning("acl", "{} holds no ACLs", acl::path_of(pattern));
         }
+        if (x_is_loaded && x_is_controller()) {  // Every broker reads a change, and one reports it.
+            const acl::Entries* known = find_value(x_authorizer.acls(), pattern);
+            report_acls(x_sink, pattern, known == nullptr ? acl::Entries() : *known, *entries,
+                        {.kind = kAclRead,
+                         .why = "a broker or a tool has written that to the coordinators"});
+        }
         x_authorizer.set(pattern, std::move(*entries));
     };
     x_reads->get_data(acl::path_of(pattern), {}, reading(on_data));
@@ -239,87 +265,54 @@ void AclStore::release(std::uint64_t waiter) {
 }
 
 void AclStore::edit(std::vector<acl::Edit> edits,
-                    std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then) {
-    if (edits.empty() || x_client == nullptr || x_batches.size() >= kWaitingMax) {
+                    std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then,
+                    const events::Asker& by) {
+    if (edits.empty() || x_client == nullptr || x_edits.size() >= kWaitingMax) {
         const Error busy{Errc::busy, "too many changes of ACLs are waiting; try again"};
         then(edits, Outcomes(edits.size(), fail(x_client == nullptr ? no_session() : busy)));
         return;
     }
-    x_batches.push_back({std::move(edits), std::move(then)});
-    if (x_batches.size() == 1) {
-        attempt();
-    }
+    const auto kept = std::make_shared<const std::vector<acl::Edit>>(std::move(edits));
+    x_edits.start(write_all(*kept, by),
+                  [kept, then = std::move(then)](const Result<Outcomes>& outcomes) {
+                      then(*kept, *outcomes);
+                  });
 }
 
-void AclStore::attempt() {
-    Batch& batch = x_batches.front();
-    ++batch.attempts;
-    x_client->get_data(
-        acl::path_of(batch.edits[batch.outcomes.size()].pattern), {},
-        in_session([this](const zk::Answer<zk::NodeData>& stored) { write(stored); }));
+jobs::Job<AclStore::Outcomes> AclStore::write_all(const std::vector<acl::Edit>& edits,
+                                                  events::Asker by) {
+    const auto turn = co_await x_writing.take();
+    Outcomes outcomes;
+    outcomes.reserve(edits.size());
+    for (const acl::Edit& edit : edits) {
+        outcomes.push_back(co_await write(edit, by));
+    }
+    co_return outcomes;
 }
 
-void AclStore::write(const zk::Answer<zk::NodeData>& stored) {
-    if (!stored.ok() && stored.error != zk::ErrorCode::no_node) {
-        attempt_failed(stored.error);
-        return;
-    }
-    const Batch& batch = x_batches.front();
-    const acl::Edit& edit = batch.edits[batch.outcomes.size()];
-    Result<acl::Write> planned = acl::plan_write(edit, stored);
-    if (!planned) {
-        finish_edit(fail(planned.error()));
-        return;
-    }
-    const std::vector<zk::MultiOp> ops = std::move(planned->ops);
-    const auto conclude = [this, pattern = edit.pattern,
-                           write = std::move(*planned)](zk::ErrorCode error) {
-        acl::Entries& removed = x_batches.front().maybe_removed;
-        if (error == zk::ErrorCode::ok || error == zk::ErrorCode::connection_loss) {
-            removed.insert(write.removed.begin(), write.removed.end());
-        }
-        if (error != zk::ErrorCode::ok) {
-            attempt_failed(error);
-            return;
-        }
-        x_authorizer.set(pattern, write.entries);
-        finish_edit(removed);
+jobs::Job<acl::Entries> AclStore::write(const acl::Edit& edit, const events::Asker& by) {
+    acl::Write planned;
+    acl::Entries removed;
+    const auto plan = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        planned = TRY(acl::plan_write(edit, node));
+        return std::move(planned.ops);
     };
-    if (ops.empty()) {
-        conclude(zk::ErrorCode::ok);
-        return;
+    const ChangeOptions options{.is_repeatable = true,
+                                .on_lost_write = [&] { removed.merge(planned.removed); }};
+    const Status written = co_await x_znodes.change(acl::path_of(edit.pattern), plan, options);
+    const zk::ErrorCode code = zk_code_of(written);
+    if (code == zk::ErrorCode::session_expired) {
+        co_return fail(no_session());
     }
-    x_client->multi(ops, in_session([conclude](const auto& written) { conclude(written.error); }));
-}
-
-void AclStore::attempt_failed(zk::ErrorCode error) {
-    if (error == zk::ErrorCode::session_expired) {
-        finish_edit(fail(no_session()));
-    } else if (!acl::is_worth_retrying(error) || x_batches.front().attempts >= acl::kAttemptsMax) {
-        const bool is_too_large = error == zk::kRequestTooLarge;
-        finish_edit(fail(is_too_large ? Errc::too_large : Errc::io_error, describe(error)));
-    } else {
-        const auto factor = static_cast<int>(1 + x_loop.random().below(5));
-        x_loop.run_after(factor * kAttemptPause, in_session([this] { attempt(); }));
+    if (code != zk::ErrorCode::ok) {
+        co_return fail(code == zk::kRequestTooLarge ? Errc::too_large : Errc::io_error,
+                       describe(code));
     }
-}
-
-void AclStore::finish_edit(Result<acl::Entries> outcome) {
-    Batch& batch = x_batches.front();
-    batch.outcomes.push_back(std::move(outcome));
-    batch.attempts = 0;
-    batch.maybe_removed.clear();
-    std::optional<Batch> finished;
-    if (batch.outcomes.size() == batch.edits.size()) {
-        finished = std::move(batch);
-        x_batches.pop_front();
-    }
-    if (!x_batches.empty()) {
-        attempt();
-    }
-    if (finished) {
-        finished->then(finished->edits, finished->outcomes);
-    }
+    CO_TRY(written);
+    x_authorizer.set(edit.pattern, planned.entries);
+    removed.merge(planned.removed);
+    report_acls(x_sink, edit.pattern, removed, edit.added, {.kind = kAclChanged, .by = by});
+    co_return removed;
 }
 
 }  // namespace millrace::broker::server

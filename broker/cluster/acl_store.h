@@ -2,7 +2,6 @@
 // compare-and-set. Without a session the ACLs known so far stay in force.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,7 +10,9 @@
 #include "broker/acl/notices.h"
 #include "broker/api/call/authorization.h"
 #include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/znodes.h"
 #include "broker/settings/broker_settings.h"
+#include "lib/jobs/turns.h"
 
 namespace millrace::broker::server {
 
@@ -21,7 +22,8 @@ class AclStore final : public api::AclStore {
     static constexpr std::size_t kWaitingMax = 1'000;
 
     // loop outlives the link.
-    AclStore(runtime::Loop& loop, const settings::BrokerSettings& settings);
+    AclStore(runtime::Loop& loop, Znodes znodes, const settings::BrokerSettings& settings,
+             std::function<bool()> is_controller, events::Sink sink);
     ~AclStore() override;
     AclStore(const AclStore&) = delete;
     AclStore& operator=(const AclStore&) = delete;
@@ -34,21 +36,14 @@ class AclStore final : public api::AclStore {
     void detach();
 
     void edit(std::vector<acl::Edit> edits,
-              std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then) override;
+              std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then,
+              const events::Asker& by) override;
     void catch_up(std::function<void()> then) override;
 
  private:
     struct NoticeFolder {
         std::optional<std::int64_t> czxid;  // nothing: not listed yet
         acl::Notices notices;
-    };
-    // The edits of one request; the one under way is the first without an outcome.
-    struct Batch {
-        std::vector<acl::Edit> edits;
-        std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then;
-        Outcomes outcomes = {};
-        int attempts = 0;
-        acl::Entries maybe_removed = {};  // by attempts whose answer was lost
     };
     // A call of catch_up.
     struct Waiter {
@@ -74,16 +69,20 @@ class AclStore final : public api::AclStore {
     void read_pattern(const kafka::ResourcePattern& pattern);
     void purge_notices();
 
-    void attempt();
-    void write(const zk::Answer<zk::NodeData>& stored);
-    void attempt_failed(zk::ErrorCode error);
-    void finish_edit(Result<acl::Entries> outcome);
+    jobs::Job<Outcomes> write_all(const std::vector<acl::Edit>& edits, events::Asker by);
+    // Returns the entries that it has removed.
+    jobs::Job<acl::Entries> write(const acl::Edit& edit, const events::Asker& by);
     void release(std::uint64_t waiter);
 
     runtime::Loop& x_loop;
+    Znodes x_znodes;
+    std::function<bool()> x_is_controller;
+    events::Sink x_sink;
     acl::Authorizer x_authorizer;
     api::Authorization x_authorization{x_authorizer, *this};
     bool x_is_loaded = false;
+    jobs::Turns x_writing{x_loop, 1};
+    jobs::Jobs x_edits;  // one for each request
 
     // Of the present session.
     zk::Client* x_client = nullptr;
@@ -95,7 +94,6 @@ class AclStore final : public api::AclStore {
     bool x_will_load = false;
     std::map<kafka::PatternType, NoticeFolder> x_notice_folders;
     runtime::TimerId x_purge_timer = runtime::TimerId::none;
-    std::deque<Batch> x_batches;  // the first is being written
     std::map<std::uint64_t, Waiter> x_waiters;
     std::uint64_t x_next_waiter = 0;
 };

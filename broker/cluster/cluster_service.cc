@@ -1,4 +1,5 @@
 #include "broker/cluster/cluster_service.h"
+#include "broker/metadata/zk_paths.h"
 
 #include <span>
 
@@ -6,7 +7,7 @@ namespace millrace::broker::server {
 
 using controller::PartitionOutcome;
 
-ClusterService::ClusterService(runtime::Loop& loop, std::int32_t broker_id,
+ClusterService::ClusterService(runtime::Loop& loop, const Znodes& znodes, std::int32_t broker_id,
                                const settings::BrokerConfig& config,
                                controller::MetadataCache& metadata, ControllerDriver& controller,
                                DynamicConfigs& configs, ProducerIdBlocks::Remember remember,
@@ -15,17 +16,19 @@ ClusterService::ClusterService(runtime::Loop& loop, std::int32_t broker_id,
       x_controller(controller),
       x_configs(configs),
       x_awaited(loop),
-      x_topics(loop, config, metadata, controller, x_awaited),
-      x_config_writer(loop),
-      x_producer_ids(broker_id, std::move(remember)),
+      x_topics(loop, znodes, config, metadata, controller, x_awaited),
+      x_settings_events(controller.sink()),
+      x_config_writer(znodes, x_settings_events),
+      x_producer_ids(znodes, broker_id, std::move(remember)),
       x_quorum(loop, to_coordinators,
-               zk::ConnectString::parse(config.values().coordinators)->servers, metadata) {}
-
-void ClusterService::set_client(zk::Client* client) {
-    x_topics.set_client(client);
-    x_config_writer.set_client(client);
-    x_producer_ids.set_client(client);
-    x_quorum.set_client(client);
+               zk::ConnectString::parse(config.values().coordinators)->servers, metadata) {
+    // Every broker reads a change, and one reports it.
+    configs.observe([this, own = controller::paths::broker_entity(broker_id)](
+                        const std::string& entity, const auto& before, const auto& after) {
+        if (x_controller.core().is_active() || (entity == own && x_metadata.controller_id() >= 0)) {
+            x_settings_events.read(entity, before, after);
+        }
+    });
 }
 
 void ClusterService::controlled_shutdown(
@@ -60,7 +63,8 @@ void ClusterService::allocate_producer_ids(
 
 void ClusterService::elect_leaders(controller::ElectionKind kind,
                                    const std::set<kafka::TopicPartition>& partitions,
-                                   std::int32_t timeout_ms, api::PartitionOutcomes then) {
+                                   std::int32_t timeout_ms, api::PartitionOutcomes then,
+                                   const events::Asker& by) {
     const auto is_seen = [this](const PartitionOutcome& outcome) {
         const auto* known =
             x_metadata.partition(outcome.partition.topic, outcome.partition.partition.value());
@@ -82,15 +86,18 @@ void ClusterService::elect_leaders(controller::ElectionKind kind,
                     }
                     then(std::move(*elected));
                 });
-        });
+        },
+        by);
 }
 
 void ClusterService::alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
-                                         api::PartitionOutcomes then) {
-    x_controller.alter_reassignments(wanted, may_resize,
-                                     [then = std::move(then)](controller::PartitionsAnswer answer) {
-                                         then(std::move(answer.outcomes));
-                                     });
+                                         api::PartitionOutcomes then, const events::Asker& by) {
+    x_controller.alter_reassignments(
+        wanted, may_resize,
+        [then = std::move(then)](controller::PartitionsAnswer answer) {
+            then(std::move(answer.outcomes));
+        },
+        by);
 }
 
 std::map<kafka::TopicPartition, controller::PartitionAssignment> ClusterService::reassignments()

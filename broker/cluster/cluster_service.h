@@ -20,13 +20,13 @@ namespace millrace::broker::server {
 class ClusterService : public api::Cluster {
  public:
     // All references outlive this object.
-    ClusterService(runtime::Loop& loop, std::int32_t broker_id,
+    ClusterService(runtime::Loop& loop, const Znodes& znodes, std::int32_t broker_id,
                    const settings::BrokerConfig& config, controller::MetadataCache& metadata,
                    ControllerDriver& controller, DynamicConfigs& configs,
                    ProducerIdBlocks::Remember remember, runtime::Network& to_coordinators);
 
     // `client` is null while there is no session.
-    void set_client(zk::Client* client);
+    void set_client(zk::Client* client) { x_quorum.set_client(client); }
     // The metadata or the state of the controller has changed: requests that wait for topics to come or go are looked at.
     void cluster_changed() { x_awaited.check(); }
 
@@ -48,8 +48,8 @@ class ClusterService : public api::Cluster {
         x_topics.add_partitions(std::move(topics), std::move(options), std::move(then));
     }
     void delete_topics(std::vector<std::string> topics, std::int32_t timeout_ms,
-                       api::TopicOutcomes then) override {
-        x_topics.delete_topics(std::move(topics), timeout_ms, std::move(then));
+                       api::TopicOutcomes then, const events::Asker& by) override {
+        x_topics.delete_topics(std::move(topics), timeout_ms, std::move(then), by);
     }
     const controller::ConfigMap& config_of(const std::string& entity) const override {
         return x_configs.of(entity);
@@ -65,8 +65,9 @@ class ClusterService : public api::Cluster {
         x_configs.catch_up(std::move(then));
     }
     void alter_config(std::string entity, api::ConfigChanges changes, bool replace,
-                      std::function<void(kafka::ErrorCode, std::string)> then) override {
-        x_config_writer.alter(std::move(entity), std::move(changes), replace, std::move(then));
+                      std::function<void(kafka::ErrorCode, std::string)> then,
+                      const events::Asker& by) override {
+        x_config_writer.alter(std::move(entity), std::move(changes), replace, std::move(then), by);
     }
     void new_producer_id(std::function<void(kafka::ErrorCode, std::int64_t)> then) override {
         x_is_closed() ? then(kafka::ErrorCode::coordinator_load_in_progress, -1)
@@ -74,9 +75,9 @@ class ClusterService : public api::Cluster {
     }
     void elect_leaders(controller::ElectionKind kind,
                        const std::set<kafka::TopicPartition>& partitions, std::int32_t timeout_ms,
-                       api::PartitionOutcomes then) override;
+                       api::PartitionOutcomes then, const events::Asker& by) override;
     void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
-                             api::PartitionOutcomes then) override;
+                             api::PartitionOutcomes then, const events::Asker& by) override;
     std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments() const override;
     void update_features(const kafka::UpdateFeaturesRequest& request,
                          std::function<void(kafka::ErrorCode, std::string)> then) override {
@@ -101,6 +102,7 @@ class ClusterService : public api::Cluster {
     DynamicConfigs& x_configs;
     AwaitedChanges x_awaited;
     TopicAdmin x_topics;
+    SettingsEvents x_settings_events;
     ConfigWriter x_config_writer;
     ProducerIdBlocks x_producer_ids;
     QuorumProbe x_quorum;

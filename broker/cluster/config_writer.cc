@@ -18,133 +18,83 @@ std::optional<std::string> parent_of(const std::string& entity) {
     return slash == std::string::npos ? std::nullopt : std::optional(entity.substr(0, slash));
 }
 
-// Somebody else has written between the reading and the writing of a node.
-bool was_outrun(zk::ErrorCode error) {
-    return error == zk::ErrorCode::bad_version || error == zk::ErrorCode::node_exists ||
-           error == zk::ErrorCode::no_node;
+// A replacement needs no readable znode, and keeps the settings that only brokers write.
+Result<controller::ConfigMap> changed_config(BytesView stored, const api::ConfigChanges& changes,
+                                             bool replace) {
+    Result<controller::ConfigMap> present = controller::decode_config(stored);
+    controller::ConfigMap config;
+    if (!replace) {
+        config = TRY(present);
+    } else if (present) {
+        config.insert(present->extract(std::string(settings::kMirrorSetting)));
+        config.insert(present->extract(std::string(settings::kRestoreSetting)));
+    }
+    for (const auto& [key, value] : changes) {
+        if (value) {
+            config[key] = *value;
+        } else {
+            config.erase(key);
+        }
+    }
+    return config;
 }
 
 }  // namespace
 
 void ConfigWriter::alter(std::string entity, api::ConfigChanges changes, bool replace,
-                         std::function<void(kafka::ErrorCode, std::string)> then) {
-    change_config(std::make_shared<ConfigChange>(std::move(entity), std::move(changes), replace,
-                                                 x_loop.now() + kDefaultRetryTime,
-                                                 std::move(then)));
+                         std::function<void(kafka::ErrorCode, std::string)> then,
+                         const events::Asker& by) {
+    x_jobs.start(change(std::move(entity), std::move(changes), replace, by),
+                 [then = std::move(then)](const Status& written) {
+                     const auto [error, message] = to_kafka(written);
+                     then(error, message);
+                 });
 }
 
-void ConfigWriter::change_config(const ConfigChangePtr& change) {
-    if (x_client == nullptr) {
-        change->then(kafka::ErrorCode::unknown_server_error, std::string(kNoSession));
-        return;
+jobs::Job<> ConfigWriter::change(std::string entity, api::ConfigChanges changes, bool replace,
+                                 events::Asker by) {
+    const bool is_sparse = api::is_sparse_entity(entity);
+    ChangeOptions options{.is_repeatable = true};
+    for (auto parent = parent_of(entity); is_sparse && parent; parent = parent_of(*parent)) {
+        options.parents.emplace(options.parents.begin(), controller::paths::config(*parent),
+                                controller::encode_config({}));
     }
-    const auto write_back = [this, change](const zk::Answer<zk::NodeData>& answer) {
-        if (!answer.ok() && answer.error != zk::ErrorCode::no_node) {
-            config_failed(change, answer.error);
-            return;
+    controller::ConfigMap before;
+    controller::ConfigMap after;
+    const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        controller::ConfigMap config =
+            TRY(with_context(fmt::format("the present settings of {} cannot be read", entity),
+                             changed_config(data_of(node), changes, replace)));
+        // A repetition after a lost answer may find its own values.
+        if (auto found = controller::decode_config(data_of(node)).value_or(controller::ConfigMap());
+            found != config) {
+            before = std::move(found);
+            after = config;
         }
-        controller::ConfigWrite write{.entity = change->entity};
-        if (answer.ok()) {
-            write.version = answer.value.stat.version;
-        }
-        if (answer.ok() && !change->replace) {
-            auto present = controller::decode_config(answer.value.data);
-            if (!present) {
-                change->then(kafka::ErrorCode::unknown_server_error,
-                             fmt::format("the present settings of {} cannot be read: {}",
-                                         change->entity, present.error().message));
-                return;
-            }
-            write.config = std::move(*present);
-        } else if (auto replaced = controller::decode_config(answer.value.data)) {
-            write.config.insert(replaced->extract(std::string(settings::kMirrorSetting)));
-            write.config.insert(replaced->extract(std::string(settings::kRestoreSetting)));
-        }
-        for (const auto& [key, value] : change->changes) {
-            if (value) {
-                write.config[key] = *value;
-            } else {
-                write.config.erase(key);
-            }
-        }
-        write_config(write, [this, change](zk::ErrorCode error) {
-            if (error == zk::ErrorCode::ok) {
-                change->then(kafka::ErrorCode::none, "");
-            } else {
-                config_failed(change, error);
-            }
-        });
+        return controller::config_ops({entity, std::move(config), version_of(node)});
     };
-    x_client->get_data(controller::paths::config(change->entity), {}, write_back);
-}
-
-void ConfigWriter::config_failed(const ConfigChangePtr& change, zk::ErrorCode error) {
-    if ((was_outrun(error) || was_lost(error)) && x_loop.now() < change->retry_until) {
-        change_config(change);
-    } else {
-        change->then(to_kafka(error), describe(error));
+    CO_TRY(co_await x_znodes.change(controller::paths::config(entity), edit, std::move(options)));
+    if (before != after) {
+        x_events.written(entity, before, after, by);
     }
-}
-
-void ConfigWriter::write_config(const controller::ConfigWrite& write,
-                                std::function<void(zk::ErrorCode)> then) {
-    const bool is_sparse = api::is_sparse_entity(write.entity);
-    x_client->multi(controller::config_ops(write),
-                    [this, is_sparse, entity = write.entity,
-                     then = std::move(then)](const zk::Answer<zk::MultiResults>& written) {
-                        if (is_sparse && written.error == zk::ErrorCode::no_node) {
-                            // With no_node the caller reads and writes again.
-                            create_config_parents(entity, [then](zk::ErrorCode error) {
-                                then(error == zk::ErrorCode::ok ? zk::ErrorCode::no_node : error);
-                            });
-                            return;
-                        }
-                        if (is_sparse && written.ok()) {
-                            remove_empty_config(entity);
-                        }
-                        then(written.error);
-                    });
-}
-
-void ConfigWriter::create_config_parents(const std::string& entity,
-                                         std::function<void(zk::ErrorCode)> then) {
-    const auto parent = parent_of(entity);
-    if (!parent) {
-        then(zk::ErrorCode::ok);
-        return;
+    if (is_sparse) {
+        x_jobs.start(remove_if_empty(entity), [](const Status& /*harmless*/) {});
     }
-    create_config_parents(*parent, [this, path = controller::paths::config(*parent),
-                                    then = std::move(then)](zk::ErrorCode above) {
-        if (above != zk::ErrorCode::ok || x_client == nullptr) {
-            then(x_client == nullptr ? zk::ErrorCode::session_expired : above);
-            return;
+    co_return {};
+}
+
+// The write fails where the node has children or has been written since.
+jobs::Job<> ConfigWriter::remove_if_empty(std::string entity) {
+    for (; parent_of(entity); entity = *parent_of(entity)) {
+        const std::string path = controller::paths::config(entity);
+        const Znodes::Node node = CO_TRY(co_await x_znodes.get(path));
+        const controller::ConfigMap config = CO_TRY(controller::decode_config(data_of(node)));
+        if (!node || !config.empty()) {
+            break;
         }
-        x_client->create(
-            path, controller::encode_config({}), zk::open_acl(), zk::CreateMode::persistent,
-            [then](const zk::Answer<zk::Created>& answer) {
-                then(answer.error == zk::ErrorCode::node_exists ? zk::ErrorCode::ok : answer.error);
-            });
-    });
-}
-
-void ConfigWriter::remove_empty_config(const std::string& entity) {
-    if (x_client == nullptr || !parent_of(entity)) {
-        return;
+        CO_TRY(co_await x_znodes.write(Znodes::Ops(1, zk::DeleteOp{path, node->stat.version})));
     }
-    const std::string path = controller::paths::config(entity);
-    x_client->get_data(
-        path, {}, [this, path, parent = parent_of(entity)](const zk::Answer<zk::NodeData>& answer) {
-            const auto config = controller::decode_config(answer.value.data);
-            if (!answer.ok() || !config || !config->empty() || x_client == nullptr) {
-                return;
-            }
-            // Fails where the node has children or has been written since.
-            x_client->remove(path, answer.value.stat.version, [this, parent](const auto& removed) {
-                if (removed.ok() && parent) {
-                    remove_empty_config(*parent);
-                }
-            });
-        });
+    co_return {};
 }
 
 }  // namespace millrace::broker::server

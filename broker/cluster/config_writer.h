@@ -2,46 +2,33 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
 
 #include "broker/api/call/services.h"
+#include "broker/cluster/settings_events.h"
+#include "broker/cluster/znodes.h"
 #include "broker/metadata/topic_writes.h"
-#include "lib/zk/client.h"
 
 namespace millrace::broker::server {
 
 class ConfigWriter {
  public:
-    explicit ConfigWriter(runtime::Loop& loop) : x_loop(loop) {}
+    ConfigWriter(Znodes znodes, SettingsEvents& events)
+        : x_znodes(std::move(znodes)), x_events(events) {}
 
-    // `client` is null while there is no session.
-    void set_client(zk::Client* client) { x_client = client; }
     // Implements api::Cluster::alter_config.
     void alter(std::string entity, api::ConfigChanges changes, bool replace,
-               std::function<void(kafka::ErrorCode, std::string)> then);
+               std::function<void(kafka::ErrorCode, std::string)> then, const events::Asker& by);
 
  private:
-    struct ConfigChange {
-        std::string entity;
-        api::ConfigChanges changes;
-        bool replace = false;
-        Instant retry_until;
-        std::function<void(kafka::ErrorCode, std::string)> then;
-    };
-    using ConfigChangePtr = std::shared_ptr<const ConfigChange>;
-    // Reads the entity's znode and writes it back with the changes.
-    void change_config(const ConfigChangePtr& change);
-    void config_failed(const ConfigChangePtr& change, zk::ErrorCode error);
-    // Writes the znode and its change notification.
-    void write_config(const controller::ConfigWrite& write,
-                      std::function<void(zk::ErrorCode)> then);
-    void create_config_parents(const std::string& entity, std::function<void(zk::ErrorCode)> then);
+    jobs::Job<> change(std::string entity, api::ConfigChanges changes, bool replace,
+                       events::Asker by);
     // Removes the znode and its parents if they are empty. A failure is harmless.
-    void remove_empty_config(const std::string& entity);
+    jobs::Job<> remove_if_empty(std::string entity);
 
-    runtime::Loop& x_loop;
-    zk::Client* x_client = nullptr;
+    Znodes x_znodes;
+    SettingsEvents& x_events;
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::broker::server

@@ -1,15 +1,10 @@
 #include "broker/cluster/controller_driver.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
-#include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
-
-namespace paths = controller::paths;
 
 namespace {
 
@@ -70,14 +65,16 @@ void ControllerDriver::allocate_producer_ids(
 
 void ControllerDriver::elect_leaders(controller::ElectionKind kind,
                                      const std::set<kafka::TopicPartition>& partitions,
-                                     std::function<void(controller::PartitionsAnswer)> then) {
-    perform(x_core.elect_leaders(expect(std::move(then)), kind, partitions));
+                                     std::function<void(controller::PartitionsAnswer)> then,
+                                     const events::Asker& by) {
+    perform(x_core.elect_leaders(expect(std::move(then)), kind, partitions, by));
 }
 
 void ControllerDriver::alter_reassignments(const controller::WantedReplicas& wanted,
                                            bool may_resize,
-                                           std::function<void(controller::PartitionsAnswer)> then) {
-    perform(x_core.alter_reassignments(expect(std::move(then)), wanted, may_resize));
+                                           std::function<void(controller::PartitionsAnswer)> then,
+                                           const events::Asker& by) {
+    perform(x_core.alter_reassignments(expect(std::move(then)), wanted, may_resize, by));
 }
 
 void ControllerDriver::update_features(const kafka::UpdateFeaturesRequest& request,
@@ -133,58 +130,18 @@ void ControllerDriver::perform(const controller::Step&) {
     x_runtime.loop.post(x_life.guard([this] { perform(x_core.step()); }));
 }
 
-void ControllerDriver::perform(const controller::Elected& effect) {
-    log_info("controller", "this broker is the controller, epoch {}", effect.epoch);
+void ControllerDriver::perform(const controller::Elected&) {
     if (x_options.balance_every > Duration::zero()) {
         balance_leaders_after(kFirstBalance);
     }
 }
 
 void ControllerDriver::perform(const controller::Resigned&) {
-    log_info("controller", "this broker is no longer the controller");
     x_runtime.loop.cancel(x_balance);
-}
-
-void ControllerDriver::perform(const controller::PassedOver& effect) {
-    log_warning(
-        "controller",
-        "{}: broker {} is elected in place of broker {}, which came back with a shorter log or does not answer",
-        effect.partition.to_string(), effect.leader, effect.broker_id);
-}
-
-void ControllerDriver::perform(const controller::AwaitsReplicas& effect) {
-    log_warning(
-        "controller",
-        "{0} has no leader: the running members of its ISR may have lost records that brokers {1} "
-        "still have. Start or restart those brokers, or accept the loss with kafka-leader-election.sh "
-        "--election-type unclean --topic {2} --partition {3}",
-        effect.partition.to_string(), fmt::join(effect.replicas, ", "), effect.partition.topic,
-        effect.partition.partition.value());
-}
-
-void ControllerDriver::perform(const controller::GaveUpReplicas& effect) {
-    log_warning(
-        "controller",
-        "{}: unclean election of broker {}, which may lack committed records; records that only brokers {} have are lost",
-        effect.partition.to_string(), effect.leader, fmt::join(effect.replicas, ", "));
-}
-
-void ControllerDriver::perform(const controller::KeptOut& effect) {
-    log_warning("controller",
-                "broker {} runs {}, which does not support {}; it gets no partitions; run this "
-                "release of Millrace on it, or lower the levels with kafka-features.sh",
-                effect.broker_id, effect.software, effect.levels.to_string());
 }
 
 void ControllerDriver::perform(const controller::LoweringWaits& effect) {
     log_info("controller", "lowering waits for {}", effect.what);
-}
-
-void ControllerDriver::perform(const controller::UnwritableTopic& effect) {
-    log_error("controller",
-              "writing {} or its partitions keeps failing with {}; they get no new leader, and a "
-              "leader that restarts may lose records; check those znodes and their ACLs",
-              paths::topic(effect.topic), zk::name_of(effect.error));
 }
 
 void ControllerDriver::perform(const controller::Connect& effect) {

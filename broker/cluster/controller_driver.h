@@ -33,6 +33,7 @@ struct ControllerDriverOptions {
     // Told after each step of the core.
     std::function<void()> on_step;
     kafka::ClientOptions client = {};  // what connections start from: TLS and login
+    events::Sink events = {};
 };
 
 class ControllerDriver {
@@ -55,6 +56,7 @@ class ControllerDriver {
     void levels_changed() { perform(x_core.changed(controller::Watched::levels)); }
 
     const controller::Controller& core() const { return x_core; }
+    events::Sink sink() const { return x_options.events; }
     // By broker; none unless this one controls.
     const std::map<std::int32_t, std::unique_ptr<ControlChannel>>& channels() const {
         return x_channels;
@@ -67,9 +69,11 @@ class ControllerDriver {
                                std::function<void(controller::ProducerIdsAnswer)> then);
     void elect_leaders(controller::ElectionKind kind,
                        const std::set<kafka::TopicPartition>& partitions,
-                       std::function<void(controller::PartitionsAnswer)> then);
+                       std::function<void(controller::PartitionsAnswer)> then,
+                       const events::Asker& by);
     void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
-                             std::function<void(controller::PartitionsAnswer)> then);
+                             std::function<void(controller::PartitionsAnswer)> then,
+                             const events::Asker& by);
     void update_features(const kafka::UpdateFeaturesRequest& request,
                          std::function<void(controller::FeaturesAnswer)> then);
 
@@ -97,14 +101,10 @@ class ControllerDriver {
     void perform(controller::Send& effect);
     void perform(const controller::Answer& effect);
     void perform(const controller::Step&);
-    void perform(const controller::Elected& effect);
+    void perform(const controller::Elected&);
     void perform(const controller::Resigned&);
-    static void perform(const controller::PassedOver& effect);
-    static void perform(const controller::AwaitsReplicas& effect);
-    static void perform(const controller::GaveUpReplicas& effect);
-    static void perform(const controller::KeptOut& effect);
+    void perform(events::Event& event) const { sink().emit(std::move(event)); }
     static void perform(const controller::LoweringWaits& effect);
-    static void perform(const controller::UnwritableTopic& effect);
     void await_lost_writes();
     void read_feature_reports();
     void balance_leaders_after(Duration delay);

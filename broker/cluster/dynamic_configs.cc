@@ -298,6 +298,9 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
 
 void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
     if (answer.error == zk::ErrorCode::no_node) {
+        if (!entity.starts_with(kTopicPrefix)) {
+            tell_observer(entity, {});
+        }
         x_configs.erase(entity);
         if (entity.starts_with(kTopicPrefix)) {
             x_topics.erase(entity.substr(kTopicPrefix.size()));
@@ -318,7 +321,15 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
         config = keeping_all_records(entity, config.error().message);
     }
     if (entity.starts_with(kTopicPrefix)) {
-        x_configs[entity] = read_topic_config(entity, *config, of(entity));
+        config = read_topic_config(entity, *config, of(entity));
+    }
+    // The znode of a new topic has not been written again.
+    if (!entity.starts_with(kTopicPrefix) ||
+        (x_configs.contains(entity) && answer.value.stat.version > 0)) {
+        tell_observer(entity, *config);
+    }
+    if (entity.starts_with(kTopicPrefix)) {
+        x_configs[entity] = *config;
         x_topics.try_emplace(entity.substr(kTopicPrefix.size()));
     } else if (config->empty()) {
         x_configs.erase(entity);
@@ -326,6 +337,13 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
         x_configs[entity] = *config;
     }
     tell_change(entity);
+}
+
+void DynamicConfigs::tell_observer(const std::string& entity,
+                                   const controller::ConfigMap& after) const {
+    if (x_observer && of(entity) != after) {
+        x_observer(entity, of(entity), after);
+    }
 }
 
 void DynamicConfigs::tell_change(const std::string& entity) {

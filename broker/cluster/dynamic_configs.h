@@ -39,6 +39,12 @@ class DynamicConfigs {
     // then runs when every change that was announced before this call has been read, or when the coordinators fail to answer.
     void catch_up(std::function<void()> then);
 
+    // The observer is told when settings differ from those known, except for a new or deleted topic.
+    using Observer =
+        std::function<void(const std::string& entity, const controller::ConfigMap& before,
+                           const controller::ConfigMap& after)>;
+    void observe(Observer observer) { x_observer = std::move(observer); }
+
     // Empty when the entity has none.
     const controller::ConfigMap& of(const std::string& entity) const;
 
@@ -60,6 +66,7 @@ class DynamicConfigs {
     // Until the coordinators have answered.
     void load(const std::string& entity, const Loading& loading);
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
+    void tell_observer(const std::string& entity, const controller::ConfigMap& after) const;
     void tell_change(const std::string& entity);
     void tell_held_changes();
     void read_notices(bool apply);
@@ -68,6 +75,7 @@ class DynamicConfigs {
 
     runtime::Loop& x_loop;
     std::function<void(const std::string&)> x_on_change;
+    Observer x_observer;
     zk::Client* x_client = nullptr;
     std::int32_t x_broker_id = -1;
     std::map<std::string, controller::ConfigMap> x_configs;

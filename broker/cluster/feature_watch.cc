@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "lib/base/log.h"
+#include "lib/jobs/in_parallel.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::server {
@@ -14,6 +16,8 @@ namespace millrace::broker::server {
 namespace paths = controller::paths;
 
 namespace {
+
+constexpr events::Kind kFeatureLevels{"feature_levels", "features"};
 
 std::vector<std::int32_t> led_partitions_of(replica::ReplicaSet& replicas, std::string_view topic) {
     std::vector<std::int32_t> led;
@@ -27,22 +31,15 @@ std::vector<std::int32_t> led_partitions_of(replica::ReplicaSet& replicas, std::
 
 }  // namespace
 
-void FeatureWatch::attach(zk::Client& client, CoordinatorReads& reads) {
-    x_client = &client;
-    x_reads = &reads;
-    read_kafka_epoch();
-    watch(paths::kLevels, &FeatureWatch::levels_changed);
-    read_levels([this] {
-        read_survey();
-        if (const auto then = std::exchange(x_when_known, nullptr)) {
-            then();
-        }
-    });
-}
-
-void FeatureWatch::detach() {
-    x_reads = nullptr;
+void FeatureWatch::attach() {
+    x_has_read_levels = false;
     x_when_known = nullptr;
+    x_znodes.follow(std::string(paths::kFeature), [this](const Znodes::Node& node) {
+        const auto record = controller::decode_feature(data_of(node));
+        x_kafka_epoch = node && record && record->enabled ? node->stat.version : -1;
+        publish();
+    });
+    x_znodes.follow(std::string(paths::kLevels), std::bind_front(&FeatureWatch::levels_read, this));
 }
 
 void FeatureWatch::when_known(std::function<void()> then) {
@@ -53,43 +50,27 @@ void FeatureWatch::when_known(std::function<void()> then) {
     }
 }
 
-// Only exists() leaves a watch on a znode that has yet to be created.
-void FeatureWatch::watch(std::string_view path, void (FeatureWatch::*read)()) {
-    x_reads->exists(
-        std::string(path),
-        [this, read] {
-            if (x_reads != nullptr) {
-                (this->*read)();
-            }
-        },
-        [](const auto&) {});
-}
-
-void FeatureWatch::read_kafka_epoch() {
-    watch(paths::kFeature, &FeatureWatch::read_kafka_epoch);
-    x_reads->get_data(std::string(paths::kFeature), {}, [this](const auto& answer) {
-        const auto record = controller::decode_feature(answer.value.data);
-        x_kafka_epoch = answer.ok() && record && record->enabled ? answer.value.stat.version : -1;
-        publish();
+void FeatureWatch::levels_read(const Znodes::Node& node) {
+    if (!take_levels(node)) {
+        return;
+    }
+    if (std::exchange(x_has_read_levels, true)) {
+        x_hooks.on_change();
+        return;
+    }
+    x_znodes.follow(std::string(paths::kSurvey), [this](const Znodes::Node& question) {
+        if (const std::int64_t survey = controller::decode_survey(data_of(question));
+            question && survey != 0) {
+            x_jobs.start(report(survey), [](const Status& /*the controller asks again*/) {});
+        }
     });
+    if (const auto then = std::exchange(x_when_known, nullptr)) {
+        then();
+    }
 }
 
-void FeatureWatch::levels_changed() {
-    watch(paths::kLevels, &FeatureWatch::levels_changed);
-    read_levels(x_hooks.on_change);
-}
-
-void FeatureWatch::read_levels(std::function<void()> then) {
-    x_reads->get_data(std::string(paths::kLevels), {},
-                      [this, then = std::move(then)](const zk::Answer<zk::NodeData>& answer) {
-                          if (x_reads != nullptr && take_levels(answer)) {
-                              then();
-                          }
-                      });
-}
-
-bool FeatureWatch::take_levels(const zk::Answer<zk::NodeData>& answer) {
-    if (!answer.ok() && x_record.required().is_any_raised()) {
+bool FeatureWatch::take_levels(const Znodes::Node& node) {
+    if (!node && x_record.required().is_any_raised()) {
         log_error("features",
                   "{} was deleted; the levels stay as they are until this broker restarts; raise "
                   "all of them again with kafka-features.sh",
@@ -97,7 +78,7 @@ bool FeatureWatch::take_levels(const zk::Answer<zk::NodeData>& answer) {
         return true;
     }
     const Result<controller::LevelsRecord> record =
-        answer.ok() ? controller::decode_levels(answer.value.data) : controller::LevelsRecord();
+        node ? controller::decode_levels(node->data) : controller::LevelsRecord();
     if (!record) {
         log_error("features", "{}: {}; {}; {}", paths::kLevels, record.error().message,
                   x_knows_levels ? "the levels stay as they are" : "the broker cannot start",
@@ -114,8 +95,10 @@ bool FeatureWatch::take_levels(const zk::Answer<zk::NodeData>& answer) {
     if (before == x_record) {
         return true;
     }
-    log_info("features", "finalized levels: {}; still being lowered: {}",
-             x_record.levels.to_string(), x_record.lowered_from.to_string());
+    x_replicas.surroundings().events.emit(
+        {kFeatureLevels, events::of_broker(x_broker_id),
+         fmt::format("finalized levels: {}; still being lowered: {}", x_record.levels.to_string(),
+                     x_record.lowered_from.to_string())});
     publish();
     using enum kafka::Feature;
     if (before.levels.has(transaction) && !x_record.levels.has(transaction)) {
@@ -123,7 +106,7 @@ bool FeatureWatch::take_levels(const zk::Answer<zk::NodeData>& answer) {
     }
     if (x_record.lowered_from.is_any_raised() && !x_record.levels.has(group) &&
         !x_record.levels.has(share)) {
-        remove_group_notices();
+        x_jobs.start(remove_group_notices(), [](const Status& /*harmless*/) {});
     }
     return true;
 }
@@ -136,18 +119,8 @@ void FeatureWatch::publish() {
 }
 
 // The levels are read after the question, so that a report is never about older levels.
-void FeatureWatch::read_survey() {
-    watch(paths::kSurvey, &FeatureWatch::read_survey);
-    x_reads->get_data(std::string(paths::kSurvey), {}, [this](const auto& answer) {
-        const std::int64_t survey = controller::decode_survey(answer.value.data);
-        if (x_reads != nullptr && answer.ok() && survey != 0) {
-            read_levels([this, survey] { report(survey); });
-        }
-    });
-}
-
-// A write that fails is not repeated here: the controller asks again.
-void FeatureWatch::report(std::int64_t survey) {
+jobs::Job<> FeatureWatch::report(std::int64_t survey) {
+    take_levels(CO_TRY(co_await x_znodes.get(std::string(paths::kLevels))));
     controller::FeatureReport report{
         .survey = survey,
         .group_partitions = led_partitions_of(x_replicas, kafka::kGroupTopic),
@@ -157,33 +130,29 @@ void FeatureWatch::report(std::int64_t survey) {
     }
     const std::string path = paths::feature_report(x_broker_id);
     const Bytes data = controller::encode(report);
-    x_client->set_data(path, data, zk::kAnyVersion, [this, path, data](const auto& answer) {
-        if (answer.error == zk::ErrorCode::no_node && x_reads != nullptr) {
-            x_client->create(path, data, zk::open_acl(), zk::CreateMode::ephemeral,
-                             [](const auto&) {});
-        }
-    });
+    const Status written = co_await x_znodes.write(Znodes::Ops(1, zk::SetDataOp{path, data}));
+    if (zk_code_of(written) != zk::ErrorCode::no_node) {
+        co_return written;
+    }
+    const Znodes::Ops create{zk::CreateOp{path, data, zk::open_acl(), zk::CreateMode::ephemeral}};
+    co_return co_await x_znodes.write(create);
 }
 
 // Kafka 3.9 logs an error for each notice about the settings of a group. The settings stay.
-void FeatureWatch::remove_group_notices() {
-    const auto remove_if_of_group = [this](const std::string& path) {
-        x_reads->get_data(path, {}, [this, path](const zk::Answer<zk::NodeData>& answer) {
-            const auto entity = controller::decode_config_change(answer.value.data);
-            if (x_reads != nullptr && entity && entity->starts_with("groups/")) {
-                x_client->remove(path, zk::kAnyVersion, [](const auto&) {});
-            }
+jobs::Job<> FeatureWatch::remove_group_notices() {
+    const auto names = CO_TRY(co_await x_znodes.children(std::string(paths::kConfigChanges)));
+    co_return co_await jobs::in_parallel(
+        names.size(), CoordinatorReads::kUnderWayMax, [&](std::size_t i) {
+            return remove_if_of_group(fmt::format("{}/{}", paths::kConfigChanges, names[i]));
         });
-    };
-    x_reads->get_children(
-        std::string(paths::kConfigChanges), {},
-        [this, remove_if_of_group](const zk::Answer<zk::NodeChildren>& answer) {
-            for (const std::string& name : answer.value.names) {
-                if (x_reads != nullptr) {
-                    remove_if_of_group(fmt::format("{}/{}", paths::kConfigChanges, name));
-                }
-            }
-        });
+}
+
+jobs::Job<> FeatureWatch::remove_if_of_group(std::string notice) {
+    const Znodes::Node node = CO_TRY(co_await x_znodes.get(notice));
+    if (controller::decode_config_change(data_of(node)).value_or("").starts_with("groups/")) {
+        co_return co_await x_znodes.remove(notice);
+    }
+    co_return {};
 }
 
 }  // namespace millrace::broker::server

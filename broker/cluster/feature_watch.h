@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/znodes.h"
 #include "broker/drivers/features.h"
 #include "broker/metadata/feature_records.h"
 #include "broker/replica/replica_set.h"
@@ -24,41 +24,39 @@ class FeatureWatch {
     };
 
     // All references outlive this object.
-    FeatureWatch(std::int32_t broker_id, api::Features& features, replica::ReplicaSet& replicas,
-                 Hooks hooks)
-        : x_broker_id(broker_id),
+    FeatureWatch(Znodes znodes, std::int32_t broker_id, api::Features& features,
+                 replica::ReplicaSet& replicas, Hooks hooks)
+        : x_znodes(std::move(znodes)),
+          x_broker_id(broker_id),
           x_features(features),
           x_replicas(replicas),
           x_hooks(std::move(hooks)) {}
 
-    // Begins a session. Both references stay valid until detach().
-    void attach(zk::Client& client, CoordinatorReads& reads);
-    void detach();
+    // The Znodes have got a session.
+    void attach();
     // Runs `then` as soon as the levels have been read once, unless the session ends before.
     void when_known(std::function<void()> then);
 
  private:
-    void watch(std::string_view path, void (FeatureWatch::*read)());
-    void read_kafka_epoch();
-    void levels_changed();
-    void read_levels(std::function<void()> then);
+    void levels_read(const Znodes::Node& node);
     // Returns false if the broker cannot start.
-    bool take_levels(const zk::Answer<zk::NodeData>& answer);
+    bool take_levels(const Znodes::Node& node);
     void publish();
-    void read_survey();
-    void report(std::int64_t survey);
-    void remove_group_notices();
+    jobs::Job<> report(std::int64_t survey);
+    jobs::Job<> remove_group_notices();
+    jobs::Job<> remove_if_of_group(std::string notice);
 
+    Znodes x_znodes;
     std::int32_t x_broker_id;
     api::Features& x_features;
     replica::ReplicaSet& x_replicas;
     Hooks x_hooks;
-    zk::Client* x_client = nullptr;
-    CoordinatorReads* x_reads = nullptr;  // null without a session
+    bool x_has_read_levels = false;  // in this session
     bool x_knows_levels = false;
     std::function<void()> x_when_known;
     controller::LevelsRecord x_record;
     std::int64_t x_kafka_epoch = -1;  // the version of /feature
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::broker::server

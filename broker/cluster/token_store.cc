@@ -6,6 +6,7 @@
 #include <array>
 
 #include "broker/cluster/token_nodes.h"
+#include "broker/events/event.h"
 #include "broker/quota/entity.h"
 #include "broker/settings/broker_settings.h"
 #include "lib/base/base64.h"
@@ -13,6 +14,9 @@
 
 namespace millrace::broker::server {
 namespace {
+
+constexpr events::Kind kTokenExpired{"token_expired", "token", LogLevel::info,
+                                     events::Weight::audit};
 
 constexpr std::array kFolders{kTokenRoot, kTokenFolder, kTokenNotices};
 constexpr Duration kTokenFolderRetry = 1s;
@@ -30,24 +34,26 @@ std::string search_key(std::string_view hmac) {
 }  // namespace
 
 std::unique_ptr<TokenStore> TokenStore::make(runtime::Loop& loop, const Config& config,
-                                             std::function<bool()> is_controller) {
+                                             std::function<bool()> is_controller,
+                                             events::Sink sink) {
     const std::chrono::milliseconds interval(
         std::min(config.int64("delegation.token.expiry.check.interval.ms"), settings::kCenturyMs));
     for (const char* key : {"delegation.token.secret.key", "delegation.token.master.key"}) {
         if (config.has(key) && !config.text(key).empty()) {
             return std::make_unique<TokenStore>(loop, config.text(key), interval,
-                                                std::move(is_controller));
+                                                std::move(is_controller), sink);
         }
     }
     return nullptr;
 }
 
 TokenStore::TokenStore(runtime::Loop& loop, std::string secret_key, Duration check_interval,
-                       std::function<bool()> is_controller)
+                       std::function<bool()> is_controller, events::Sink sink)
     : x_loop(loop),
       x_secret_key(std::move(secret_key)),
       x_check_interval(check_interval),
-      x_is_controller(std::move(is_controller)) {
+      x_is_controller(std::move(is_controller)),
+      x_sink(sink) {
     x_loop.run_after(x_check_interval, x_life.guard([this] { check_expiry(); }));
     begin_window();
 }
@@ -287,7 +293,8 @@ void TokenStore::remove_expired(const std::string& after) {
     }
     remove(expired->first, [this, id = expired->first](kafka::ErrorCode error) {
         if (error == kafka::ErrorCode::none) {
-            log_info("token", "delegation token {} has expired and is removed", id);
+            x_sink.emit(
+                {kTokenExpired, {events::Scope::token, id}, "it has expired and is removed"});
             remove_expired(id);
         }
     });

@@ -7,6 +7,7 @@
 
 #include "broker/api/call/delegation_tokens.h"
 #include "broker/cluster/coordinator_reads.h"
+#include "broker/events/event.h"
 #include "lib/base/config.h"
 #include "lib/runtime/life.h"
 #include "lib/sasl/scram.h"
@@ -26,9 +27,9 @@ class TokenStore final : public api::DelegationTokens {
 
     // Null if the settings have no secret key. The controller removes expired tokens.
     static std::unique_ptr<TokenStore> make(runtime::Loop& loop, const Config& config,
-                                            std::function<bool()> is_controller);
+                                            std::function<bool()> is_controller, events::Sink sink);
     TokenStore(runtime::Loop& loop, std::string secret_key, Duration check_interval,
-               std::function<bool()> is_controller);
+               std::function<bool()> is_controller, events::Sink sink);
 
     // Reads all tokens and watches them; the client stays valid until detach. on_loaded runs when
     // they are read, and is dropped with the session.
@@ -69,6 +70,7 @@ class TokenStore final : public api::DelegationTokens {
     std::string x_secret_key;
     Duration x_check_interval;
     std::function<bool()> x_is_controller;
+    events::Sink x_sink;
     std::map<std::string, api::DelegationToken> x_tokens;
     // By the digest of the HMAC, so that the time of a search tells nothing about the secret.
     std::map<std::string, std::string> x_ids;

@@ -5,17 +5,23 @@
 #include <algorithm>
 
 #include "broker/cluster/coordinator_errors.h"
+#include "broker/events/event.h"
 #include "broker/metadata/topic_collisions.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/cordon.h"
-#include "lib/base/log.h"
 
 namespace millrace::broker::server {
 
 namespace paths = controller::paths;
 using api::TopicOutcome;
+using controller::Refusal;
 
 namespace {
+
+constexpr events::Kind kTopicCreated{"topic_created", "topics"};
+constexpr events::Kind kPartitionsAdded{"partitions_added", "topics"};
+constexpr events::Kind kDeletionRequested{"deletion_requested", "topics", LogLevel::info,
+                                          events::Weight::audit};
 
 // The brokers that added partitions may be on. An explicit assignment may name cordoned ones.
 controller::BrokerRacks brokers_for(const controller::MorePartitions& wanted,
@@ -40,80 +46,76 @@ bool has_all_leaders(const controller::MetadataCache& metadata, const TopicOutco
 
 }  // namespace
 
-TopicAdmin::TopicAdmin(runtime::Loop& loop, const settings::BrokerConfig& config,
+TopicAdmin::TopicAdmin(runtime::Loop& loop, Znodes znodes, const settings::BrokerConfig& config,
                        const controller::MetadataCache& metadata, ControllerDriver& controller,
                        AwaitedChanges& awaited)
     : x_loop(loop),
+      x_znodes(std::move(znodes)),
       x_config(config),
       x_metadata(metadata),
       x_controller(controller),
       x_awaited(awaited) {}
 
-TopicAdmin::JobPtr TopicAdmin::make_job(api::CreateOptions options, api::TopicOutcomes then) const {
+TopicAdmin::BatchPtr TopicAdmin::make_batch(api::CreateOptions options,
+                                            api::TopicOutcomes then) const {
     const Duration retry_time =
         options.timeout_ms > 0 ? std::chrono::milliseconds(options.timeout_ms) : kDefaultRetryTime;
-    return std::make_shared<Job>(std::move(options), std::move(then), x_loop.now() + retry_time);
+    return std::make_shared<Batch>(std::move(options), std::move(then), x_loop.now() + retry_time);
 }
 
 // is_turn_due keeps the topics that finish inside this function from scheduling a turn.
-void TopicAdmin::take_turn(const JobPtr& job) {
-    job->is_turn_due = true;
-    const std::size_t end = std::min(job->outcomes.size(), job->finished + kTopicsUnderWayMax);
-    const std::size_t finished_before = job->finished;
-    while (job->begun < end) {
+void TopicAdmin::take_turn(const BatchPtr& batch) {
+    batch->is_turn_due = true;
+    const std::size_t end = std::min(batch->outcomes.size(), batch->finished + kTopicsUnderWayMax);
+    const std::size_t finished_before = batch->finished;
+    while (batch->begun < end) {
+        const std::size_t at = batch->begun++;
         if (x_is_closed && x_is_closed()) {
-            finish_topic(job, job->begun++, kafka::ErrorCode::policy_violation,
-                         "The cluster waits for a restore; see millrace backup status.");
+            finish_topic(batch, at,
+                         Refusal{kafka::ErrorCode::policy_violation,
+                                 "The cluster waits for a restore; see millrace backup status."});
         } else {
-            job->begin(job, job->begun++);
+            x_jobs.start(batch->begin(*batch, at),
+                         std::bind_front(&TopicAdmin::finish_topic, this, batch, at));
         }
     }
-    job->is_turn_due = false;
-    if (job->finished == job->outcomes.size()) {
-        await_cluster(job);
-    } else if (job->finished > finished_before) {
-        schedule_turn(job);
+    batch->is_turn_due = false;
+    if (batch->finished == batch->outcomes.size()) {
+        await_cluster(batch);
+    } else if (batch->finished > finished_before) {
+        schedule_turn(batch);
     }
 }
 
-void TopicAdmin::schedule_turn(const JobPtr& job) {
-    if (!std::exchange(job->is_turn_due, true)) {
-        x_loop.post(x_life.guard([this, job] { take_turn(job); }));
+void TopicAdmin::schedule_turn(const BatchPtr& batch) {
+    if (!std::exchange(batch->is_turn_due, true)) {
+        x_loop.post(x_life.guard([this, batch] { take_turn(batch); }));
     }
 }
 
-void TopicAdmin::finish_topic(const JobPtr& job, std::size_t at, kafka::ErrorCode error,
-                              std::string message) {
-    job->outcomes[at].error = error;
-    job->outcomes[at].message = std::move(message);
-    ++job->finished;
-    schedule_turn(job);
+void TopicAdmin::finish_topic(const BatchPtr& batch, std::size_t at,
+                              const Result<Refusal>& result) {
+    Refusal refusal = result ? *result : to_kafka(fail(result.error()));
+    batch->outcomes[at].error = refusal.error;
+    batch->outcomes[at].message = std::move(refusal.message);
+    ++batch->finished;
+    schedule_turn(batch);
 }
 
-void TopicAdmin::fail_topic(const JobPtr& job, std::size_t at, zk::ErrorCode error) {
-    finish_topic(job, at, to_kafka(error), describe(error));
+ChangeOptions TopicAdmin::retries_of(const Batch& batch) const {
+    return {.is_repeatable = true, .retry_time = batch.retry_until - x_loop.now()};
 }
 
-bool TopicAdmin::has_session(const JobPtr& job, std::size_t at) {
-    if (x_client == nullptr) {
-        finish_topic(job, at, kafka::ErrorCode::unknown_server_error, std::string(kNoSession));
-    }
-    return x_client != nullptr;
-}
-
-bool TopicAdmin::should_retry(const Job& job, zk::ErrorCode error) const {
-    return was_lost(error) && x_loop.now() < job.retry_until;
-}
-
-void TopicAdmin::await_cluster(const JobPtr& job) {
-    const std::int32_t timeout_ms = job->options.validate_only ? 0 : job->options.timeout_ms;
-    const auto is_settled = [job](std::size_t at) {
-        return job->outcomes[at].error != kafka::ErrorCode::none || job->is_seen(job->outcomes[at]);
+void TopicAdmin::await_cluster(const BatchPtr& batch) {
+    const std::int32_t timeout_ms = batch->options.validate_only ? 0 : batch->options.timeout_ms;
+    const auto is_settled = [batch](std::size_t at) {
+        return batch->outcomes[at].error != kafka::ErrorCode::none ||
+               batch->is_seen(batch->outcomes[at]);
     };
-    const auto answer = [this, job, timeout_ms, is_settled](std::size_t first_unseen) {
-        for (std::size_t at = 0; at < job->outcomes.size(); ++at) {
-            TopicOutcome& outcome = job->outcomes[at];
-            if (job->options.automatic) {
+    const auto answer = [this, batch, timeout_ms, is_settled](std::size_t first_unseen) {
+        for (std::size_t at = 0; at < batch->outcomes.size(); ++at) {
+            TopicOutcome& outcome = batch->outcomes[at];
+            if (batch->options.automatic) {
                 x_being_created.erase(outcome.topic);
             }
             if (timeout_ms > 0 && at >= first_unseen && !is_settled(at)) {
@@ -122,9 +124,9 @@ void TopicAdmin::await_cluster(const JobPtr& job) {
                     "the change is written; the cluster has not carried it out in time";
             }
         }
-        job->then(std::move(job->outcomes));
+        batch->then(std::move(batch->outcomes));
     };
-    x_awaited.add(job->outcomes.size(), timeout_ms, is_settled, answer);
+    x_awaited.add(batch->outcomes.size(), timeout_ms, is_settled, answer);
 }
 
 std::set<std::string, std::less<>> TopicAdmin::topics_like(const std::string& name) const {
@@ -153,31 +155,31 @@ controller::BrokerRacks TopicAdmin::live_brokers() const {
 
 void TopicAdmin::create_topics(std::vector<controller::TopicSpec> topics,
                                api::CreateOptions options, api::TopicOutcomes then) {
-    const JobPtr job = make_job(std::move(options), std::move(then));
-    if (job->options.automatic) {
+    const BatchPtr batch = make_batch(std::move(options), std::move(then));
+    if (batch->options.automatic) {
         std::erase_if(
             topics, [this](const auto& spec) { return !x_being_created.insert(spec.name).second; });
     }
     for (const controller::TopicSpec& spec : topics) {
-        job->outcomes.push_back({.topic = spec.name});
+        batch->outcomes.push_back({.topic = spec.name});
     }
-    job->begin = [this, topics = std::move(topics)](const JobPtr& self, std::size_t at) {
-        plan_topic(self, at, topics[at]);
+    batch->begin = [this, topics = std::move(topics)](Batch& self, std::size_t at) {
+        return create_topic(self, at, topics[at]);
     };
-    job->is_seen = [this](const TopicOutcome& outcome) {
+    batch->is_seen = [this](const TopicOutcome& outcome) {
         return has_all_leaders(x_metadata, outcome);
     };
-    take_turn(job);
+    take_turn(batch);
 }
 
-void TopicAdmin::plan_topic(const JobPtr& job, std::size_t at, const controller::TopicSpec& spec) {
+TopicAdmin::TopicJob TopicAdmin::create_topic(Batch& batch, std::size_t at,
+                                              const controller::TopicSpec& spec) {
     if (x_controller.core().is_being_deleted(spec.name)) {
-        finish_topic(job, at, kafka::ErrorCode::topic_already_exists,
-                     fmt::format("Topic '{}' is marked for deletion.", spec.name));
-        return;
+        co_return Refusal{kafka::ErrorCode::topic_already_exists,
+                          fmt::format("Topic '{}' is marked for deletion.", spec.name)};
     }
     std::set<std::string, std::less<>> similar = topics_like(spec.name);
-    controller::add_colliding_names(job->planned, spec.name, similar);
+    controller::add_colliding_names(batch.planned, spec.name, similar);
     controller::TopicContext context{.brokers = live_brokers(),
                                      .topics = similar,
                                      .default_partitions = x_config.values().partitions,
@@ -193,200 +195,123 @@ void TopicAdmin::plan_topic(const JobPtr& job, std::size_t at, const controller:
     }
     const auto decision = controller::plan_topic(spec, context, x_loop.random());
     if (!decision.plan) {
-        finish_topic(job, at, decision.refusal.error, decision.refusal.message);
-        return;
+        co_return decision.refusal;
     }
     const controller::TopicRecord& record = decision.plan->record;
-    if (!job->options.validate_only && !job->options.admit(record.partitions.size())) {
-        finish_topic(job, at, kafka::ErrorCode::throttling_quota_exceeded,
-                     api::kMutationQuotaExceeded);
-        return;
+    if (!batch.options.validate_only && !batch.options.admit(record.partitions.size())) {
+        co_return Refusal{kafka::ErrorCode::throttling_quota_exceeded, api::kMutationQuotaExceeded};
     }
-    job->planned.emplace(spec.name, at);
-    TopicOutcome& outcome = job->outcomes[at];
+    batch.planned.emplace(spec.name, at);
+    TopicOutcome& outcome = batch.outcomes[at];
     outcome.topic_id = record.id;
     outcome.partitions = static_cast<std::int32_t>(record.partitions.size());
     outcome.replication_factor =
         static_cast<std::int16_t>(record.partitions.begin()->second.replicas.size());
-    if (job->options.validate_only) {
-        finish_topic(job, at);
-    } else {
-        create_topic(job, at, *decision.plan, controller::ConfigNode::absent);
+    if (batch.options.validate_only) {
+        co_return Refusal();
     }
+    if (!CO_TRY(co_await write_topic(batch, *decision.plan))) {
+        co_return Refusal{kafka::ErrorCode::topic_already_exists,
+                          fmt::format("Topic '{}' already exists.", spec.name)};
+    }
+    x_controller.sink().emit({kTopicCreated, events::of_topic(spec.name), "the topic is created",
+                              fmt::format("{} partitions, replication factor {}",
+                                          outcome.partitions, outcome.replication_factor),
+                              batch.options.automatic ? "it was needed and did not exist" : "",
+                              batch.options.by});
+    x_controller.topic_created(spec.name);
+    co_return Refusal();
 }
 
-void TopicAdmin::create_topic(const JobPtr& job, std::size_t at, const controller::TopicPlan& plan,
-                              controller::ConfigNode config_node) {
-    if (!has_session(job, at)) {
-        return;
+// The first attempt reads nothing. A topic with the planned id comes from a write whose answer was lost.
+jobs::Job<bool> TopicAdmin::write_topic(const Batch& batch, const controller::TopicPlan& plan) {
+    using enum controller::ConfigNode;
+    const Status first = co_await x_znodes.write(controller::creation_ops(plan, absent));
+    if (zk_code_of(first) != zk::ErrorCode::node_exists && !is_transient(zk_code_of(first))) {
+        CO_TRY(first);
+        co_return true;
     }
-    x_client->multi(
-        controller::creation_ops(plan, config_node),
-        [this, job, at, plan, config_node](const zk::Answer<zk::MultiResults>& answer) {
-            if (answer.ok()) {
-                log_info("topics", "created topic {} with {} partitions", plan.name,
-                         job->outcomes[at].partitions);
-                x_controller.topic_created(plan.name);
-                finish_topic(job, at);
-                return;
-            }
-            const auto failed = std::ranges::find_if(
-                answer.value, [](const auto& result) { return result.error != zk::ErrorCode::ok; });
-            const auto operation = static_cast<std::size_t>(failed - answer.value.begin());
-            if (should_retry(*job, answer.error)) {
-                create_topic(job, at, plan, config_node);
-            } else if (answer.error != zk::ErrorCode::node_exists) {
-                fail_topic(job, at, answer.error);
-            } else if (operation == controller::kConfigOp &&
-                       config_node == controller::ConfigNode::absent) {
-                create_topic(job, at, plan, controller::ConfigNode::present);
-            } else {
-                compare_topic(job, at, plan);
-            }
-        });
-}
-
-// A topic of the name exists. An attempt whose answer was lost may have created it.
-void TopicAdmin::compare_topic(const JobPtr& job, std::size_t at,
-                               const controller::TopicPlan& plan) {
-    if (!has_session(job, at)) {
-        return;
-    }
-    x_client->get_data(paths::topic(plan.name), {},
-                       [this, job, at, plan](const zk::Answer<zk::NodeData>& answer) {
-                           const auto present = controller::decode_topic(answer.value.data);
-                           if (should_retry(*job, answer.error)) {
-                               compare_topic(job, at, plan);
-                           } else if (was_lost(answer.error)) {
-                               fail_topic(job, at, answer.error);
-                           } else if (answer.ok() && present && present->id == plan.record.id) {
-                               finish_topic(job, at);
-                           } else {
-                               finish_topic(job, at, kafka::ErrorCode::topic_already_exists,
-                                            fmt::format("Topic '{}' already exists.", plan.name));
-                           }
-                       });
+    const Znodes::Node config =
+        CO_TRY(co_await x_znodes.get(paths::config(paths::topic_entity(plan.name))));
+    bool is_own = false;
+    const auto edit = [&](const Znodes::Node& node) {
+        const auto stored = controller::decode_topic(data_of(node));
+        is_own = !node || (stored && stored->id == plan.record.id);
+        return node ? Znodes::Ops() : controller::creation_ops(plan, config ? present : absent);
+    };
+    CO_TRY(co_await x_znodes.change(paths::topic(plan.name), edit, retries_of(batch)));
+    co_return is_own;
 }
 
 void TopicAdmin::add_partitions(std::vector<controller::MorePartitions> topics,
                                 api::CreateOptions options, api::TopicOutcomes then) {
-    const JobPtr job = make_job(std::move(options), std::move(then));
+    const BatchPtr batch = make_batch(std::move(options), std::move(then));
     for (const controller::MorePartitions& wanted : topics) {
-        job->outcomes.push_back({.topic = wanted.topic, .partitions = wanted.count});
+        batch->outcomes.push_back({.topic = wanted.topic, .partitions = wanted.count});
     }
-    job->begin = [this, topics = std::move(topics)](const JobPtr& self, std::size_t at) {
-        extend_topic(self, at, topics[at]);
+    batch->begin = [this, topics = std::move(topics)](Batch& self, std::size_t at) {
+        return extend_topic(self, topics[at]);
     };
     // An old partition may be without a leader. Of the new ones, the last is elected last.
-    job->is_seen = [this](const TopicOutcome& outcome) {
+    batch->is_seen = [this](const TopicOutcome& outcome) {
         const auto* last = x_metadata.partition(outcome.topic, outcome.partitions - 1);
         return last != nullptr && last->leader_epoch >= 0;
     };
-    take_turn(job);
+    take_turn(batch);
 }
 
-void TopicAdmin::extend_topic(const JobPtr& job, std::size_t at,
-                              const controller::MorePartitions& wanted) {
-    if (!has_session(job, at)) {
-        return;
+// The partitions are planned once. After a lost answer, the znode shows whether they are written.
+TopicAdmin::TopicJob TopicAdmin::extend_topic(const Batch& batch,
+                                              const controller::MorePartitions& wanted) {
+    const std::string path = paths::topic(wanted.topic);
+    const Znodes::Node before = CO_TRY(co_await x_znodes.get(path));
+    const auto present = controller::decode_topic(data_of(before));
+    if (!before || !present) {
+        co_return Refusal{kafka::ErrorCode::unknown_topic_or_partition,
+                          fmt::format("The topic '{}' does not exist.", wanted.topic)};
     }
-    x_client->get_data(
-        paths::topic(wanted.topic), {},
-        [this, job, at, wanted](const zk::Answer<zk::NodeData>& answer) {
-            if (should_retry(*job, answer.error)) {
-                extend_topic(job, at, wanted);
-                return;
-            }
-            if (!answer.ok() && answer.error != zk::ErrorCode::no_node) {
-                fail_topic(job, at, answer.error);
-                return;
-            }
-            const auto present = controller::decode_topic(answer.value.data);
-            if (!answer.ok() || !present) {
-                finish_topic(job, at, kafka::ErrorCode::unknown_topic_or_partition,
-                             fmt::format("The topic '{}' does not exist.", wanted.topic));
-                return;
-            }
-            const auto decision = controller::plan_partitions(
-                wanted, *present, brokers_for(wanted, *present, live_brokers(), x_config));
-            if (!decision.plan) {
-                finish_topic(job, at, decision.refusal.error, decision.refusal.message);
-            } else if (job->options.validate_only) {
-                finish_topic(job, at);
-            } else if (!job->options.admit(decision.plan->partitions.size() -
-                                           present->partitions.size())) {
-                finish_topic(job, at, kafka::ErrorCode::throttling_quota_exceeded,
-                             api::kMutationQuotaExceeded);
-            } else {
-                write_topic(job, at, {wanted.topic, *decision.plan}, answer.value.stat.version);
-            }
-        });
-}
-
-void TopicAdmin::write_topic(const JobPtr& job, std::size_t at, const GrownTopic& topic,
-                             std::int32_t version) {
-    if (!has_session(job, at)) {
-        return;
+    const auto decision = controller::plan_partitions(
+        wanted, *present, brokers_for(wanted, *present, live_brokers(), x_config));
+    if (!decision.plan || batch.options.validate_only) {
+        co_return decision.refusal;
     }
-    x_client->set_data(paths::topic(topic.name), controller::encode(topic.record), version,
-                       [this, job, at, topic, version](const zk::Answer<zk::Stat>& written) {
-                           if (written.ok()) {
-                               finish_topic(job, at);
-                           } else if (should_retry(*job, written.error)) {
-                               check_topic(job, at, topic, version);
-                           } else if (written.error == zk::ErrorCode::bad_version ||
-                                      written.error == zk::ErrorCode::no_node) {
-                               finish_topic(job, at, kafka::ErrorCode::invalid_request,
-                                            "the topic was changed at the same time; try again");
-                           } else {
-                               fail_topic(job, at, written.error);
-                           }
-                       });
-}
-
-// The answer to the write of the topic was lost: the znode shows whether it has happened.
-void TopicAdmin::check_topic(const JobPtr& job, std::size_t at, const GrownTopic& topic,
-                             std::int32_t version) {
-    if (!has_session(job, at)) {
-        return;
+    if (!batch.options.admit(decision.plan->partitions.size() - present->partitions.size())) {
+        co_return Refusal{kafka::ErrorCode::throttling_quota_exceeded, api::kMutationQuotaExceeded};
     }
-    x_client->get_data(paths::topic(topic.name), {},
-                       [this, job, at, topic, version](const zk::Answer<zk::NodeData>& answer) {
-                           const auto present = controller::decode_topic(answer.value.data);
-                           if (should_retry(*job, answer.error)) {
-                               check_topic(job, at, topic, version);
-                           } else if (was_lost(answer.error)) {
-                               fail_topic(job, at, answer.error);
-                           } else if (answer.ok() && present && *present == topic.record) {
-                               finish_topic(job, at);
-                           } else {
-                               write_topic(job, at, topic, version);
-                           }
-                       });
+    const Bytes planned = controller::encode(*decision.plan);
+    bool may_be_written = false;
+    bool is_own = false;
+    const auto edit = [&](const Znodes::Node& node) {
+        const bool is_unchanged = node && node->stat.mzxid == before->stat.mzxid;
+        is_own = is_unchanged || (may_be_written && node && node->data == planned);
+        return is_unchanged ? put(path, node, planned) : Znodes::Ops();
+    };
+    ChangeOptions options = retries_of(batch);
+    options.on_lost_write = [&] { may_be_written = true; };
+    CO_TRY(co_await x_znodes.change(path, edit, options));
+    if (!is_own) {
+        co_return Refusal{kafka::ErrorCode::invalid_request,
+                          "the topic was changed at the same time; try again"};
+    }
+    x_controller.sink().emit(
+        {kPartitionsAdded, events::of_topic(wanted.topic), "partitions are added",
+         fmt::format("from {} to {}", present->partitions.size(), wanted.count), "",
+         batch.options.by});
+    co_return Refusal();
 }
 
 void TopicAdmin::delete_topics(std::vector<std::string> topics, std::int32_t timeout_ms,
-                               api::TopicOutcomes then) {
-    const JobPtr job = make_job({.timeout_ms = timeout_ms}, std::move(then));
+                               api::TopicOutcomes then, const events::Asker& by) {
+    const BatchPtr batch = make_batch({.timeout_ms = timeout_ms, .by = by}, std::move(then));
     for (std::string& name : topics) {
         const controller::CachedTopic* topic = x_metadata.topic(name);
-        job->outcomes.push_back(
+        batch->outcomes.push_back(
             {.topic = std::move(name), .topic_id = topic == nullptr ? kafka::Uuid() : topic->id});
     }
-    job->begin = [this](const JobPtr& self, std::size_t at) {
-        // In the turns since the request came, the name may have passed to another topic.
-        const TopicOutcome& outcome = self->outcomes[at];
-        const controller::CachedTopic* topic = x_metadata.topic(outcome.topic);
-        const bool is_other =
-            topic != nullptr && !outcome.topic_id.is_zero() && topic->id != outcome.topic_id;
-        if (!is_other && topics_like(outcome.topic).contains(outcome.topic)) {
-            request_deletion(self, at);
-        } else {
-            finish_topic(self, at, kafka::ErrorCode::unknown_topic_or_partition,
-                         "This server does not host this topic-partition.");
-        }
+    batch->begin = [this](Batch& self, std::size_t at) {
+        return request_deletion(self, self.outcomes[at]);
     };
-    job->is_seen = [this](const TopicOutcome& outcome) {
+    batch->is_seen = [this](const TopicOutcome& outcome) {
         // With its settings and the request gone too: a topic of the same name may be made at once.
         const controller::Controller& core = x_controller.core();
         const bool is_gone =
@@ -394,48 +319,38 @@ void TopicAdmin::delete_topics(std::vector<std::string> topics, std::int32_t tim
         return x_metadata.topic(outcome.topic) == nullptr &&
                (is_gone || core.is_deleted_where_live(outcome.topic));
     };
-    take_turn(job);
+    take_turn(batch);
 }
 
-void TopicAdmin::request_deletion(const JobPtr& job, std::size_t at) {
-    if (!has_session(job, at)) {
-        return;
+// The name may pass to another topic in the turns since the request came, and while an answer is lost.
+TopicAdmin::TopicJob TopicAdmin::request_deletion(const Batch& batch, const TopicOutcome& outcome) {
+    const auto is_other = [&](const auto& topic) {
+        return topic && !outcome.topic_id.is_zero() && topic->id != outcome.topic_id;
+    };
+    if (is_other(x_metadata.topic(outcome.topic)) ||
+        !topics_like(outcome.topic).contains(outcome.topic)) {
+        co_return Refusal{kafka::ErrorCode::unknown_topic_or_partition,
+                          "This server does not host this topic-partition."};
     }
-    x_client->create(paths::delete_topic(job->outcomes[at].topic), {}, zk::open_acl(),
-                     zk::CreateMode::persistent,
-                     [this, job, at](const zk::Answer<zk::Created>& answer) {
-                         if (should_retry(*job, answer.error)) {
-                             check_deletion(job, at);
-                         } else if (answer.ok() || answer.error == zk::ErrorCode::node_exists) {
-                             x_controller.deletion_requested(job->outcomes[at].topic);
-                             finish_topic(job, at);
-                         } else {
-                             fail_topic(job, at, answer.error);
-                         }
-                     });
-}
-
-// The answer to the request was lost. It is repeated for the same topic only: another topic of the
-// name may have been created since.
-void TopicAdmin::check_deletion(const JobPtr& job, std::size_t at) {
-    if (!has_session(job, at)) {
-        return;
+    // Before the write, which another controller may carry out if this one dies.
+    x_controller.sink().emit({kDeletionRequested, events::of_topic(outcome.topic),
+                              "the topic is to be deleted", "", "", batch.options.by});
+    const Znodes::Ops request = put(paths::delete_topic(outcome.topic), std::nullopt, {});
+    for (;;) {
+        const Status written = co_await x_znodes.write(request);
+        if (written || zk_code_of(written) == zk::ErrorCode::node_exists) {
+            x_controller.deletion_requested(outcome.topic);
+            break;
+        }
+        if (!was_lost(zk_code_of(written)) || x_loop.now() >= batch.retry_until) {
+            co_return fail(written.error());
+        }
+        const Znodes::Node node = CO_TRY(co_await x_znodes.get(paths::topic(outcome.topic)));
+        if (!node || is_other(controller::decode_topic(node->data))) {
+            break;
+        }
     }
-    x_client->get_data(paths::topic(job->outcomes[at].topic), {},
-                       [this, job, at](const zk::Answer<zk::NodeData>& answer) {
-                           const auto topic = controller::decode_topic(answer.value.data);
-                           const kafka::Uuid& id = job->outcomes[at].topic_id;
-                           const bool is_other = topic && !id.is_zero() && topic->id != id;
-                           if (should_retry(*job, answer.error)) {
-                               check_deletion(job, at);
-                           } else if (was_lost(answer.error)) {
-                               fail_topic(job, at, answer.error);
-                           } else if (answer.error == zk::ErrorCode::no_node || is_other) {
-                               finish_topic(job, at);
-                           } else {
-                               request_deletion(job, at);
-                           }
-                       });
+    co_return Refusal();
 }
 
 }  // namespace millrace::broker::server

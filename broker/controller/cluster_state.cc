@@ -271,6 +271,9 @@ ClusterState::Taken ClusterState::take(const std::string& name, const TopicView&
         const kafka::TopicPartition at{name, kafka::PartitionId(number)};
         info.has_untold_partitions |= !info.partitions.contains(number);
         PartitionInfo& partition = info.partitions[number];
+        if (!partition.assignment.replicas.empty() && partition.assignment != assignment) {
+            taken.reassigned.emplace(number, partition.assignment);
+        }
         if (auto left = set_assignment(at, partition, assignment); !left.empty()) {
             taken.left.emplace(number, std::move(left));
         }
@@ -282,11 +285,10 @@ ClusterState::Taken ClusterState::take(const std::string& name, const TopicView&
             state != view.states.end() &&
             (!partition.state || partition.state->partition_epoch < state->second.partition_epoch);
         if (later) {
-            partition.state = state->second;
+            taken.changed.emplace(number, std::exchange(partition.state, state->second));
             const auto written_at = view.written_at.find(number);
             partition.written_at =
                 written_at == view.written_at.end() ? INT64_MAX : written_at->second;
-            taken.changed.push_back(number);
         }
     }
     return taken;

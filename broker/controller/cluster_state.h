@@ -44,6 +44,8 @@ struct PartitionInfo {
     std::vector<std::int32_t> offline = {};
     std::optional<LogComparison> comparison;  // while its election waits for one
     std::int32_t epoch_floor = 0;             // that of its topic
+    // The leader epoch and the leader of the last event about an unclean election.
+    std::pair<std::int32_t, std::int32_t> reported_unclean{-1, -1};
 
     bool is_compared() const {
         return comparison && state && comparison->leader_epoch() == state->leader_epoch;
@@ -133,7 +135,9 @@ class ClusterState {
     void forget_offline(std::int32_t broker_id);
 
     struct Taken {
-        std::vector<std::int32_t> changed;  // partitions whose state is new
+        // The former states and assignments of the partitions that have new ones.
+        std::map<std::int32_t, std::optional<PartitionState>> changed;
+        std::map<std::int32_t, PartitionAssignment> reassigned;
         // Brokers that are replicas no more, by partition.
         std::map<std::int32_t, std::vector<std::int32_t>> left;
     };

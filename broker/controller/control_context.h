@@ -42,6 +42,7 @@ struct ControlContext {
     ElectionInput election_input(const TopicInfo& topic, const PartitionInfo& partition) const;
     ControlRequests::Sender sender() const;
     void send(std::vector<ControlSend> sends);
+    void emit(events::Event event) { effects.emplace_back(std::move(event)); }
     void flush_requests() { send(requests.flush(state, sender())); }
 
     // Accepts a request of an administrator, or refuses it at once.

@@ -84,11 +84,7 @@ struct Lines {
     std::string operator()(const ReadProducerIds&) const { return "read producer ids"; }
     std::string operator()(const ReadLevels&) const { return "read levels"; }
     std::string operator()(const ReadFeatureReports&) const { return "read feature reports"; }
-    std::string operator()(const KeptOut& kept) const {
-        return fmt::format("kept out {}", kept.broker_id);
-    }
     std::string operator()(const LoweringWaits& waits) const { return "lowering " + waits.what; }
-    std::string operator()(const UnwritableTopic& one) const { return "unwritable " + one.topic; }
     std::string operator()(const Write& write) const {
         std::string line = fmt::format("write {}:", write.ticket.value());
         for (const zk::MultiOp& op : write.ops) {
@@ -150,18 +146,7 @@ struct Lines {
     }
     std::string operator()(const Step&) const { return "step"; }
     std::string operator()(const Resigned&) const { return "resigned"; }
-    std::string operator()(const PassedOver& passed) const {
-        return fmt::format("passed over {} for {} in {}", passed.broker_id, passed.leader,
-                           passed.partition.to_string());
-    }
-    std::string operator()(const AwaitsReplicas& awaits) const {
-        return fmt::format("awaits {} in {}", fmt::join(awaits.replicas, ","),
-                           awaits.partition.to_string());
-    }
-    std::string operator()(const GaveUpReplicas& given) const {
-        return fmt::format("gave up {} for {} in {}", fmt::join(given.replicas, ","), given.leader,
-                           given.partition.to_string());
-    }
+    std::string operator()(const events::Event& event) const { return events::to_string(event); }
 };
 
 }  // namespace

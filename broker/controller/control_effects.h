@@ -9,6 +9,7 @@
 #include "broker/controller/control_requests.h"
 #include "broker/controller/feature_requests.h"
 #include "broker/controller/partition_requests.h"
+#include "broker/events/event.h"
 #include "lib/base/strong_id.h"
 #include "lib/base/time.h"
 #include "lib/kafka/error_code.h"
@@ -98,51 +99,21 @@ struct Answer {
 };
 // There is work to do: call step() once, after the other inputs of this turn or in the next turn.
 struct Step {};
-// For the log and for metrics.
+// A term begins or ends.
 struct Elected {
     std::int32_t epoch = 0;
 };
 struct Resigned {};
-// The first live member of the ISR is not elected, because of what the comparison of logs found.
-struct PassedOver {
-    kafka::TopicPartition partition;
-    std::int32_t broker_id = -1;
-    std::int32_t leader = -1;
-};
-// The members of the ISR that run may have lost records: nobody is elected before these replicas have told of their logs.
-struct AwaitsReplicas {
-    kafka::TopicPartition partition;
-    std::vector<std::int32_t> replicas;
-};
-// An unclean election has ended that wait.
-struct GaveUpReplicas {
-    kafka::TopicPartition partition;
-    std::vector<std::int32_t> replicas;
-    std::int32_t leader = -1;
-};
-// A registered broker does not support the feature levels, and gets no partitions.
-struct KeptOut {
-    std::int32_t broker_id = -1;
-    std::string software;
-    kafka::FeatureLevels levels;
-};
 // Lowering of feature levels is not complete.
 struct LoweringWaits {
     std::string what;
-};
-
-// The states of a topic cannot be written, so a broker that restarts is no longer held back for it.
-struct UnwritableTopic {
-    std::string topic;
-    zk::ErrorCode error = zk::ErrorCode::ok;
 };
 
 using ControlEffect =
     std::variant<ReadController, ReadBrokers, ReadTopics, ReadTopic, ReadDeletions,
                  ReadPreferredElections, ReadReassignments, ReadProducerIds, ReadLogDirEvents,
                  Write, DeleteTree, ClearNotifications, Connect, Disconnect, Send, Answer, Step,
-                 Elected, Resigned, PassedOver, AwaitsReplicas, GaveUpReplicas, ReadLevels,
-                 ReadFeatureReports, KeptOut, LoweringWaits, UnwritableTopic>;
+                 Elected, Resigned, ReadLevels, ReadFeatureReports, LoweringWaits, events::Event>;
 using ControlEffects = std::vector<ControlEffect>;
 
 // One line for logs and test transcripts.

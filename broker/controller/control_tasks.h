@@ -16,12 +16,19 @@
 
 namespace millrace::broker::controller {
 
+// For the events of a write. It is empty if the controller only reacts to the state of the brokers.
+struct Cause {
+    std::string why = {};
+    events::Asker by = {};
+};
+
 // What each write is for, until its outcome is known.
 struct PendingElection {};
 struct PendingStepDown {};
 struct PendingStates {
     std::string topic;
     std::vector<std::int32_t> partitions;
+    Cause cause;
 };
 struct PendingTopicId {
     std::string topic;
@@ -36,6 +43,7 @@ struct PendingProducerIds {
 struct PendingMoves {
     std::string topic;
     std::map<std::int32_t, PartitionAssignment> assignments;
+    Cause cause;
 };
 struct PendingListed {  // /admin/reassign_partitions
     ReplicaTargets rest;

@@ -3,9 +3,20 @@
 #include <algorithm>
 
 #include "broker/controller/log_elections.h"
+#include "broker/controller/partition_events.h"
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
 namespace millrace::broker::controller {
+
+namespace {
+
+constexpr events::Kind kControllerElected{"controller_elected", "controller"};
+constexpr events::Kind kControllerResigned{"controller_resigned", "controller"};
+constexpr events::Kind kTopicVanished{"topic_vanished", "controller", LogLevel::warning,
+                                      events::Weight::loss};
+
+}  // namespace
 
 Controller::Controller(ControllerOptions options, Random& random)
     : x_context{.options = std::move(options)}, x_partitions(x_context, random) {}
@@ -83,7 +94,7 @@ ControlEffects Controller::start() {
 }
 
 ControlEffects Controller::session_expired() {
-    resign();
+    resign("its session with the coordinators has ended");
     x_controller_id = -1;
     return finish();
 }
@@ -141,6 +152,9 @@ ControlEffects Controller::changed(Watched what, const std::string& topic) {
 
 ControlEffects Controller::controller_read(const ControllerView& view, WallTime now) {
     x_controller_id = view.record ? view.record->broker_id : -1;
+    if (view.record && !view.ours) {
+        x_last_controller_id = x_controller_id;
+    }
     const bool controlling = x_context.is_controlling();
     if (view.record && view.ours) {
         // The answer to our election was lost, and it had happened.
@@ -150,7 +164,7 @@ ControlEffects Controller::controller_read(const ControllerView& view, WallTime 
             step_down(view);
         }
     } else if (controlling) {
-        resign();
+        resign("it no longer owns the znode /controller");
         if (!view.record) {
             elect(view, now);
         }
@@ -200,6 +214,10 @@ void Controller::become(std::int32_t epoch, std::int32_t epoch_version) {
     x_context.epoch = epoch;
     x_context.epoch_version = epoch_version;
     x_context.effects.emplace_back(Elected{epoch});
+    const std::int32_t last = std::exchange(x_last_controller_id, x_controller_id);
+    x_context.emit({kControllerElected, events::of_broker(x_controller_id),
+                    fmt::format("this broker is the controller, epoch {}", epoch),
+                    last < 0 ? "" : fmt::format("in place of broker {}", last)});
     x_context.write(
         {zk::CreateOp{std::string(paths::kFeature),
                       encode(FeatureRecord{.version = x_context.options.protocol.feature_node,
@@ -227,7 +245,7 @@ void Controller::activate() {
 }
 
 // Forgets everything that only a controller knows. Nothing more is sent or written after this.
-void Controller::resign() {
+void Controller::resign(std::string why) {
     const bool was = x_context.is_controlling();
     x_context.phase = Phase::idle;
     for (const auto& [id, broker] : x_context.state.brokers) {
@@ -253,12 +271,14 @@ void Controller::resign() {
     x_context.writes.clear();
     if (was) {
         x_context.effects.emplace_back(Resigned{});
+        x_context.emit({kControllerResigned, events::of_broker(x_context.options.broker_id),
+                        "this broker is no longer the controller", "", std::move(why)});
     }
 }
 
 // The epoch check of a write has failed: somebody else has been elected.
 void Controller::moved() {
-    resign();
+    resign("a write under its controller epoch has failed");
     x_controller_id = -1;
     x_context.effects.emplace_back(ReadController{});
 }
@@ -318,6 +338,15 @@ void Controller::write_finished(const Pending& write, zk::ErrorCode error) {
     }
 }
 
+void Controller::forget_topic(const std::string& name) {
+    if (x_context.state.topic(name) != nullptr && !x_deletions.contains(name)) {
+        x_context.emit({kTopicVanished, events::of_topic(name),
+                        "the controller no longer manages the topic, whose logs stay on the disks",
+                        "", "a client of the coordinators has deleted its znode"});
+    }
+    x_context.state.erase(name);
+}
+
 ControlEffects Controller::topics_read(const std::set<std::string>& topics) {
     if (!x_context.is_controlling()) {
         return finish();
@@ -325,7 +354,7 @@ ControlEffects Controller::topics_read(const std::set<std::string>& topics) {
     x_topics_read = true;
     const ClusterState::Difference difference = x_context.state.compare(topics);
     for (const std::string& name : difference.gone) {
-        x_context.state.erase(name);
+        forget_topic(name);
         x_context.dirty.insert(name);
     }
     for (const std::string& name : difference.unknown) {
@@ -346,7 +375,12 @@ ControlEffects Controller::topic_read(const std::string& topic,
         const ClusterState::Taken taken = x_context.state.take(topic, *view);
         // Written by this controller, and the answer was lost: nobody has been told. One that loads tells all when it is done.
         if (x_context.phase == Phase::active && !x_deletions.contains(topic)) {
-            for (const std::int32_t number : taken.changed) {
+            const Cause cause{"the controller has found this change in the coordinators"};
+            for (const auto& [number, before] : taken.reassigned) {
+                report_assignment(x_context, {topic, kafka::PartitionId(number)}, before, cause);
+            }
+            for (const auto& [number, before] : taken.changed) {
+                report_state(x_context, {topic, kafka::PartitionId(number)}, before, cause);
                 x_partitions.announce({topic, kafka::PartitionId(number)});
             }
             for (const auto& [number, brokers] : taken.left) {
@@ -354,7 +388,7 @@ ControlEffects Controller::topic_read(const std::string& topic,
             }
         }
     } else {
-        x_context.state.erase(topic);
+        forget_topic(topic);
     }
     x_context.dirty.insert(topic);
     return finish();
@@ -418,8 +452,9 @@ ControlEffects Controller::producer_ids_read(const Result<std::int64_t>& first_f
 }
 
 ControlEffects Controller::elect_leaders(ControlToken token, ElectionKind kind,
-                                         const std::set<kafka::TopicPartition>& partitions) {
-    x_elections.elect_leaders(token, kind, partitions);
+                                         const std::set<kafka::TopicPartition>& partitions,
+                                         const events::Asker& by) {
+    x_elections.elect_leaders(token, kind, partitions, by);
     return finish();
 }
 
@@ -435,8 +470,8 @@ ControlEffects Controller::balance_leaders() {
 }
 
 ControlEffects Controller::alter_reassignments(ControlToken token, const WantedReplicas& wanted,
-                                               bool may_resize) {
-    x_reassignments.alter_reassignments(token, wanted, may_resize);
+                                               bool may_resize, const events::Asker& by) {
+    x_reassignments.alter_reassignments(token, wanted, may_resize, by);
     return finish();
 }
 

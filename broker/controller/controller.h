@@ -96,9 +96,10 @@ class Controller {
                                          std::int64_t broker_epoch);
     // Requests of administrators, answered in the same way.
     ControlEffects elect_leaders(ControlToken token, ElectionKind kind,
-                                 const std::set<kafka::TopicPartition>& partitions);
+                                 const std::set<kafka::TopicPartition>& partitions,
+                                 const events::Asker& by = {});
     ControlEffects alter_reassignments(ControlToken token, const WantedReplicas& wanted,
-                                       bool may_resize = true);
+                                       bool may_resize = true, const events::Asker& by = {});
     ControlEffects update_features(ControlToken token, const kafka::UpdateFeaturesRequest& request,
                                    Instant now);
 
@@ -130,12 +131,14 @@ class Controller {
     void election_finished(zk::ErrorCode error);
     void become(std::int32_t epoch, std::int32_t epoch_version);
     void activate();
-    void resign();
+    void resign(std::string why);
+    void forget_topic(const std::string& name);
     void moved();
     void step_down(const ControllerView& view);
     void write_finished(const Pending& write, zk::ErrorCode error);
 
     std::int32_t x_controller_id = -1;
+    std::int32_t x_last_controller_id = -1;  // stays while there is none
     bool x_topics_read = false;
     bool x_is_step_due = false;
 

@@ -70,8 +70,12 @@ std::map<std::int32_t, Share> shares_of(const ClusterState& state,
 }  // namespace
 
 void ElectionRequests::elect_leaders(ControlToken token, ElectionKind kind,
-                                     const std::set<kafka::TopicPartition>& partitions) {
+                                     const std::set<kafka::TopicPartition>& partitions,
+                                     const events::Asker& by) {
     Election election{.token = token, .kind = kind};
+    election.cause = {kind == ElectionKind::unclean ? "an unclean election was ordered"
+                                                    : "a preferred election was ordered",
+                      by};
     for (const kafka::TopicPartition& at : partitions) {
         election.open.emplace_hint(election.open.end(), at, false);
     }
@@ -85,6 +89,7 @@ void ElectionRequests::preferred_elections_read(
         std::ranges::count(x_elections, Election::Origin::znode, &Election::origin) > 0;
     if (controlling && partitions && !is_known) {
         Election& election = x_elections.emplace_back(Election::Origin::znode);
+        election.cause.why = fmt::format("it is listed in {}", paths::kPreferredElection);
         for (const kafka::TopicPartition& at : *partitions) {
             election.open.emplace(at, false);
         }
@@ -152,7 +157,7 @@ void ElectionRequests::progress(const std::string& name) {
         settle(election, name, [&](const kafka::TopicPartition& at, bool& is_written) {
             return elect_leader(at, election.kind, is_written, writes);
         });
-        x_partitions.write_states(name, writes);
+        x_partitions.write_states(name, writes, election.cause);
     }
 }
 
@@ -193,6 +198,7 @@ void ElectionRequests::balance_leaders() {
         return;
     }
     Election& election = x_elections.emplace_back(Election::Origin::balancing);
+    election.cause.why = "auto.leader.rebalance.enable returns it to the preferred leader";
     for (auto& [id, share] : shares_of(x_context.state, x_deletions)) {
         const auto most =
             static_cast<std::size_t>(std::max(x_context.options.imbalance_percentage, 0)) *

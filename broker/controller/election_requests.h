@@ -21,6 +21,7 @@ struct Election {
     ElectionKind kind = ElectionKind::preferred;
     std::map<kafka::TopicPartition, bool> open;  // whether a leader has been written for it
     PartitionsAnswer answer;
+    Cause cause = {};
 };
 
 class ElectionRequests {
@@ -30,7 +31,7 @@ class ElectionRequests {
         : x_context(context), x_partitions(partitions), x_deletions(deletions) {}
 
     void elect_leaders(ControlToken token, ElectionKind kind,
-                       const std::set<kafka::TopicPartition>& partitions);
+                       const std::set<kafka::TopicPartition>& partitions, const events::Asker& by);
     void preferred_elections_read(
         const std::optional<std::vector<kafka::TopicPartition>>& partitions);
     void balance_leaders();

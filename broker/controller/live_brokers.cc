@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
 namespace millrace::broker::controller {
@@ -13,11 +14,25 @@ using kafka::ErrorCode;
 
 namespace {
 
+constexpr events::Kind kBrokerJoined{"broker_joined", "controller"};
+constexpr events::Kind kBrokerStopped{"broker_stopped", "controller"};
+constexpr events::Kind kBrokerDown{"broker_down", "controller", LogLevel::warning};
+constexpr events::Kind kBrokerKeptOut{"broker_kept_out", "controller", LogLevel::warning};
+constexpr events::Kind kReplicaOffline{"replica_offline", "controller", LogLevel::warning};
+constexpr events::Kind kReplicaOnline{"replica_online", "controller"};
+
 // Empty for a broker without this listener.
 Endpoint endpoint_of(const LiveBroker& broker, const std::string& listener) {
     const auto& endpoints = broker.registration.endpoints;
     const auto found = std::ranges::find(endpoints, listener, &Endpoint::listener);
     return found == endpoints.end() ? Endpoint() : *found;
+}
+
+events::Event replica_event(const kafka::TopicPartition& at, std::int32_t id, bool is_online) {
+    return {
+        is_online ? kReplicaOnline : kReplicaOffline, events::of_partition(at),
+        fmt::format("the replica on broker {} is {}", id, is_online ? "online again" : "offline"),
+        "", is_online ? "" : "that broker has reported a storage error"};
 }
 
 }  // namespace
@@ -39,10 +54,39 @@ bool LiveBrokers::admits(std::int32_t broker_id, const LiveBroker& broker) {
         return true;
     }
     if (std::exchange(x_kept_out[broker_id], broker.epoch) != broker.epoch) {
-        x_context.effects.emplace_back(
-            KeptOut{broker_id, broker.software(), x_context.required_levels});
+        x_context.emit(
+            {kBrokerKeptOut, events::of_cluster(),
+             fmt::format("broker {} runs {}, which does not support {}; it gets no partitions; "
+                         "run this release of Millrace on it, or lower the levels with "
+                         "kafka-features.sh",
+                         broker_id, broker.software(), x_context.required_levels.to_string())});
     }
     return false;
+}
+
+void LiveBrokers::report_departure(std::int32_t broker_id) {
+    const ClusterState& state = x_context.state;
+    const auto& hosted = state.partitions_on(broker_id);
+    const auto led = std::ranges::count_if(hosted, [&](const kafka::TopicPartition& at) {
+        const auto& stored = state.partition(at)->state;
+        return stored && stored->leader == broker_id;
+    });
+    events::Event event{kBrokerDown, events::of_broker(broker_id), "it is down",
+                        fmt::format("it still led {} of its {} partitions", led, hosted.size())};
+    const auto registered = x_read_brokers->find(broker_id);
+    if (state.shutting_down.contains(broker_id)) {
+        event.kind = kBrokerStopped;
+        event.what = "it has stopped after a controlled shutdown";
+    } else if (registered != x_read_brokers->end() && !admits(broker_id, registered->second)) {
+        event.why = "it does not support the feature levels";
+    } else if (state.brokers.contains(broker_id)) {
+        event.why =
+            "its session with the coordinators has ended without a controlled shutdown, as "
+            "after a crash, a long pause or a network failure";
+    } else {
+        event.why = "it had no session with the coordinators when this controller took over";
+    }
+    x_context.emit(std::move(event));
 }
 
 // A broker that has registered again under a new epoch counts as dead first.
@@ -73,6 +117,7 @@ void LiveBrokers::remove_dead_brokers() {
         }
     }
     for (const std::int32_t id : dead) {
+        report_departure(id);
         x_context.effects.emplace_back(Disconnect{id});
         for (const kafka::TopicPartition& at : x_context.state.partitions_on(id)) {
             x_context.dirty.insert(x_context.dirty.end(), at.topic);
@@ -123,6 +168,10 @@ void LiveBrokers::add_fresh_brokers() {
     for (const std::int32_t id : fresh) {
         x_context.state.brokers.emplace(id, x_read_brokers->at(id));
         x_context.live.insert(id);
+        const Endpoint address = endpoint_of(x_read_brokers->at(id), x_context.options.listener);
+        x_context.emit({kBrokerJoined, events::of_broker(id), "it has joined the cluster",
+                        fmt::format("at {}:{}, with {} partitions", address.host, address.port,
+                                    x_context.state.partitions_on(id).size())});
         connect(id);
     }
     x_briefings.add({.brokers = std::move(fresh)});
@@ -169,6 +218,7 @@ bool LiveBrokers::leader_and_isr_answered(std::int32_t broker_id,
                     : error == ErrorCode::none && x_context.state.set_online(at, broker_id)) {
                 x_context.dirty.insert(*name);
                 x_context.requests.update_metadata(at);
+                x_context.emit(replica_event(at, broker_id, error == ErrorCode::none));
                 has_news = true;
             }
         }
@@ -183,6 +233,11 @@ void LiveBrokers::activate() {
     x_context.live = x_context.state.live_ids();
     for (const std::int32_t id : x_context.live) {
         connect(id);
+    }
+    for (const auto& [id, hosted] : x_context.state.partitions_by_broker()) {
+        if (!x_context.live.contains(id)) {
+            report_departure(id);
+        }
     }
 }
 

@@ -39,6 +39,7 @@ class LiveBrokers {
     void connect(std::int32_t broker_id);
     // Whether the broker supports the feature levels. One that does not is logged once.
     bool admits(std::int32_t broker_id, const LiveBroker& broker);
+    void report_departure(std::int32_t broker_id);
     bool has_unsettled_partitions(std::int32_t broker_id) const;
 
     ControlContext& x_context;

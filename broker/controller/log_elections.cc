@@ -1,4 +1,7 @@
 #include "broker/controller/log_elections.h"
+#include "broker/events/event.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -7,6 +10,9 @@ namespace millrace::broker::controller {
 namespace {
 
 using Response = kafka::OffsetForLeaderEpochResponse;
+
+constexpr events::Kind kElectionWaits{"election_waits", "controller", LogLevel::warning};
+constexpr events::Kind kReplicaPassedOver{"replica_passed_over", "controller", LogLevel::warning};
 
 // What a replica says of its log.
 struct Told {
@@ -33,6 +39,25 @@ std::map<kafka::TopicPartition, Told> ends_in(const Response& response) {
         }
     }
     return ends;
+}
+
+events::Event wait_for_replicas(const kafka::TopicPartition& at,
+                                const std::vector<std::int32_t>& missing) {
+    return {
+        kElectionWaits, events::of_partition(at),
+        fmt::format("the partition has no leader: the running members of its ISR may have lost "
+                    "records that brokers {} still have. Start or restart those brokers, or "
+                    "accept the loss with an unclean election",
+                    fmt::join(missing, ", ")),
+        fmt::format("kafka-leader-election.sh --election-type unclean --topic {} --partition {}",
+                    at.topic, at.partition.value())};
+}
+
+events::Event passed_over(const kafka::TopicPartition& at, std::int32_t id, std::int32_t leader) {
+    return {kReplicaPassedOver, events::of_partition(at),
+            fmt::format("broker {} is elected in place of broker {}, which came back with a "
+                        "shorter log or does not answer",
+                        leader, id)};
 }
 
 }  // namespace
@@ -87,12 +112,12 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     if (decision.isr.empty()) {
         if (!comparison.missing().empty() && comparison.missing() != missed) {
-            context.effects.emplace_back(AwaitsReplicas{at, comparison.missing()});
+            context.emit(wait_for_replicas(at, comparison.missing()));
         }
         return std::nullopt;
     }
     if (decision.isr.front() != next.leader && !is_restored) {
-        context.effects.emplace_back(PassedOver{at, next.leader, decision.isr.front()});
+        context.emit(passed_over(at, next.leader, decision.isr.front()));
     }
     next.leader = decision.isr.front();
     next.isr = std::move(decision.isr);

@@ -4,9 +4,17 @@
 #include <ranges>
 
 #include "broker/controller/log_elections.h"
+#include "broker/controller/partition_events.h"
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
 namespace millrace::broker::controller {
+
+namespace {
+
+constexpr events::Kind kTopicUnwritable{"topic_unwritable", "controller", LogLevel::error};
+
+}  // namespace
 
 std::optional<PartitionState> PartitionStates::wanted_state(const TopicInfo& topic,
                                                             const PartitionInfo& partition) const {
@@ -72,7 +80,7 @@ void PartitionStates::reconcile_topic(const std::string& name, TopicInfo& topic)
         }
     }
     write_states(name, next);
-    write_moves(name, arrivals);
+    write_moves(name, arrivals, {"the new replicas are in sync"});
     // New partitions are announced with the first leader among them, or now if none will come.
     if (topic.has_untold_partitions &&
         std::ranges::none_of(topic.partitions,
@@ -115,14 +123,15 @@ void PartitionStates::finished(const PendingTopicId& pending, zk::ErrorCode erro
 
 // One multi for a number of partitions of one topic: their nodes where they are missing, and their
 // states.
-void PartitionStates::write_states(const std::string& name, const NextStates& next) {
+void PartitionStates::write_states(const std::string& name, const NextStates& next,
+                                   const Cause& cause) {
     for (std::size_t start = 0, end = 0; start < next.size(); start = end) {
         TopicInfo& topic = *x_context.state.topic(name);
         const std::size_t most =
             std::min(x_context.options.partitions_per_write, topic.partitions_per_write);
         end = std::min(next.size(), start + most);
         std::vector<zk::MultiOp> ops{x_context.epoch_check()};
-        PendingStates pending{name, {}};
+        PendingStates pending{name, {}, cause};
         const auto create = [&](std::string path, Bytes data) {
             ops.emplace_back(zk::CreateOp{std::move(path), std::move(data), x_context.options.acl,
                                           zk::CreateMode::persistent});
@@ -145,6 +154,7 @@ void PartitionStates::write_states(const std::string& name, const NextStates& ne
                 }
                 create(path, encode(state));
             }
+            report_if_unclean(x_context, {name, kafka::PartitionId(number)}, state, cause);
             x_context.state.begin_write(name, number, state);
             pending.partitions.push_back(number);
         }
@@ -185,20 +195,15 @@ void PartitionStates::tell_leader(std::int32_t broker_id, const kafka::TopicPart
 }
 
 void PartitionStates::state_written(const std::string& name, std::int32_t number,
-                                    PartitionState state) {
+                                    PartitionState state, const Cause& cause) {
     const kafka::TopicPartition at{name, kafka::PartitionId(number)};
     PartitionInfo& partition = x_context.state.topic(name)->partitions.at(number);
     const bool is_elected = !partition.state || partition.state->leader_epoch != state.leader_epoch;
-    if (partition.state && state.leader != kNoLeader) {
-        const std::vector<std::int32_t> missing = partition.missing_replicas();
-        if (!missing.empty()) {
-            x_context.effects.emplace_back(GaveUpReplicas{at, missing, state.leader});
-        }
-        x_unclean_elections += partition.is_unclean(state);
-    }
+    x_unclean_elections += partition.is_unclean(state);
     partition.comparison.reset();
     state.partition_epoch = partition.state ? partition.state->partition_epoch + 1 : 0;
-    partition.state = std::move(state);
+    const auto before = std::exchange(partition.state, std::move(state));
+    report_state(x_context, at, before, cause);
     partition.written_at = INT64_MAX;
     partition.node_exists = true;
     if (is_elected) {
@@ -217,7 +222,12 @@ void PartitionStates::count_refusal(const std::string& name, TopicInfo& topic,
     } else if (error != zk::ErrorCode::connection_loss && !can_shrink &&
                !x_context.topic_reads.contains(name) && topic.refused_writes < kRefusedWritesMax) {
         if (++topic.refused_writes == kRefusedWritesMax) {
-            x_context.effects.emplace_back(UnwritableTopic{name, error});
+            x_context.emit(
+                {kTopicUnwritable, events::of_topic(name),
+                 fmt::format("writing {} or its partitions keeps failing with {}; they get no "
+                             "new leader, and a leader that restarts may lose records; check "
+                             "those znodes and their ACLs",
+                             paths::topic(name), zk::name_of(error))});
         }
     }
 }
@@ -231,7 +241,7 @@ void PartitionStates::finished(const PendingStates& pending, zk::ErrorCode error
     for (const std::int32_t number : pending.partitions) {
         std::optional<PartitionState> state = x_context.state.end_write(pending.topic, number);
         if (state && error == zk::ErrorCode::ok) {
-            state_written(pending.topic, number, *std::move(state));
+            state_written(pending.topic, number, *std::move(state), pending.cause);
         }
     }
     count_refusal(pending.topic, *topic, error);
@@ -247,13 +257,13 @@ void PartitionStates::finished(const PendingStates& pending, zk::ErrorCode error
 }
 
 // Writes as many moves as fit into one multi. The rest is reconciled again when it has finished.
-void PartitionStates::write_moves(const std::string& name, const Moves& moves) {
+void PartitionStates::write_moves(const std::string& name, const Moves& moves, const Cause& cause) {
     if (moves.empty()) {
         return;
     }
     TopicInfo& topic = *x_context.state.topic(name);
     TopicRecord record = topic.record;
-    PendingMoves pending{name, {}};
+    PendingMoves pending{name, {}, cause};
     std::vector<zk::MultiOp> states;
     const auto most = static_cast<std::ptrdiff_t>(
         std::min(x_context.options.partitions_per_write, topic.partitions_per_write));
@@ -265,6 +275,7 @@ void PartitionStates::write_moves(const std::string& name, const Moves& moves) {
             const PartitionState state = x_context.state.lifted(partition, *move.state);
             states.emplace_back(zk::SetDataOp{paths::partition_state(name, number), encode(state),
                                               partition.state->partition_epoch});
+            report_if_unclean(x_context, {name, kafka::PartitionId(number)}, state, cause);
             x_context.state.begin_write(name, number, state);
         }
     }
@@ -288,10 +299,13 @@ void PartitionStates::finished(const PendingMoves& pending, zk::ErrorCode error)
         if (error != zk::ErrorCode::ok || !topic->partitions.contains(number)) {
             continue;
         }
+        const PartitionAssignment before = topic->partitions.at(number).assignment;
         const std::vector<std::int32_t> left =
             x_context.state.assign(pending.topic, number, assignment);
+        report_assignment(x_context, {pending.topic, kafka::PartitionId(number)}, before,
+                          pending.cause);
         if (state) {
-            state_written(pending.topic, number, *std::move(state));
+            state_written(pending.topic, number, *std::move(state), pending.cause);
         }
         stop_replicas({pending.topic, kafka::PartitionId(number)}, left);
     }

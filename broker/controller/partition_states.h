@@ -24,8 +24,8 @@ class PartitionStates {
 
     // Compares the partitions of a topic with what they should be, and writes the difference.
     void reconcile_topic(const std::string& name, TopicInfo& topic);
-    void write_states(const std::string& name, const NextStates& next);
-    void write_moves(const std::string& name, const Moves& moves);
+    void write_states(const std::string& name, const NextStates& next, const Cause& cause = {});
+    void write_moves(const std::string& name, const Moves& moves, const Cause& cause = {});
     void finished(const PendingStates& pending, zk::ErrorCode error);
     void finished(const PendingMoves& pending, zk::ErrorCode error);
     void finished(const PendingTopicId& pending, zk::ErrorCode error);
@@ -46,7 +46,8 @@ class PartitionStates {
                                                const PartitionInfo& partition) const;
     void write_topic_id(const std::string& name, TopicInfo& topic);
     void announce_untold(const std::string& name, TopicInfo& topic);
-    void state_written(const std::string& name, std::int32_t number, PartitionState state);
+    void state_written(const std::string& name, std::int32_t number, PartitionState state,
+                       const Cause& cause);
     void stop_replicas(const kafka::TopicPartition& at, const std::vector<std::int32_t>& brokers);
 
     ControlContext& x_context;

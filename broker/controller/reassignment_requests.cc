@@ -19,8 +19,8 @@ constexpr std::size_t kListedShares = 16;
 }  // namespace
 
 void ReassignmentRequests::alter_reassignments(ControlToken token, const WantedReplicas& wanted,
-                                               bool may_resize) {
-    Reassignment request{.token = token};
+                                               bool may_resize, const events::Asker& by) {
+    Reassignment request{.token = token, .by = by};
     for (const auto& [at, target] : wanted) {
         request.open.emplace_hint(request.open.end(), at,
                                   Reassignment::Asked{.target = target, .may_resize = may_resize});
@@ -129,7 +129,7 @@ void ReassignmentRequests::progress(const std::string& name) {
         settle(request, name, [&](const kafka::TopicPartition& at, Reassignment::Asked& asked) {
             return reassign(at, asked, false, moves);
         });
-        x_partitions.write_moves(name, moves);
+        x_partitions.write_moves(name, moves, {.by = request.by});
     }
     if (!x_listed) {
         return;
@@ -146,7 +146,8 @@ void ReassignmentRequests::progress(const std::string& name) {
             x_listed->finished.insert(at);
         }
     }
-    x_partitions.write_moves(name, moves);
+    x_partitions.write_moves(name, moves,
+                             {fmt::format("it is listed in {}", paths::kReassignPartitions)});
 }
 
 void ReassignmentRequests::answer_finished() {

@@ -24,6 +24,7 @@ struct Reassignment {
     ControlToken token;
     std::map<kafka::TopicPartition, Asked> open;
     PartitionsAnswer answer;
+    events::Asker by;
 };
 
 // The content of /admin/reassign_partitions.
@@ -42,7 +43,8 @@ class ReassignmentRequests {
                          const TopicDeletions& deletions)
         : x_context(context), x_partitions(partitions), x_deletions(deletions) {}
 
-    void alter_reassignments(ControlToken token, const WantedReplicas& wanted, bool may_resize);
+    void alter_reassignments(ControlToken token, const WantedReplicas& wanted, bool may_resize,
+                             const events::Asker& by);
     void listed_reassignments_read(std::optional<ListedReassignments> listed);
     void progress(const std::string& name);
     void answer_finished();

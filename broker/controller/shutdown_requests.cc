@@ -1,4 +1,5 @@
 #include "broker/controller/shutdown_requests.h"
+#include "broker/events/event.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,6 +7,12 @@
 namespace millrace::broker::controller {
 
 using kafka::ErrorCode;
+
+namespace {
+
+constexpr events::Kind kBrokerStopping{"broker_stopping", "controller"};
+
+}  // namespace
 
 bool ShutdownRequests::broker_is_current(std::int32_t broker_id, std::int64_t broker_epoch,
                                          ErrorCode& error) const {
@@ -27,7 +34,10 @@ void ShutdownRequests::controlled_shutdown(ControlToken token, std::int32_t brok
         x_context.effects.emplace_back(Answer{token, std::move(refusal)});
         return;
     }
-    x_context.state.shutting_down.insert(broker_id);
+    if (x_context.state.shutting_down.insert(broker_id).second) {
+        x_context.emit({kBrokerStopping, events::of_broker(broker_id),
+                        "it has asked for a controlled shutdown"});
+    }
     Shutdown& shutdown = x_shutdowns.emplace_back(token, broker_id);
     for (const kafka::TopicPartition& at : x_context.state.partitions_on(broker_id)) {
         shutdown.open.insert(shutdown.open.end(), at.topic);

@@ -4,10 +4,19 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::controller {
+
+namespace {
+
+constexpr events::Kind kTopicDeleted{"topic_deleted", "controller", LogLevel::info,
+                                     events::Weight::audit};
+constexpr events::Kind kDeletionIgnored{"deletion_ignored", "controller", LogLevel::warning};
+
+}  // namespace
 
 void TopicDeletions::deletions_read(const std::set<std::string>& topics) {
     if (!x_context.is_controlling()) {
@@ -17,6 +26,8 @@ void TopicDeletions::deletions_read(const std::set<std::string>& topics) {
     for (const std::string& name : topics) {
         // Lowering share.version deletes the state of share groups, whatever the setting is.
         if (!x_context.options.delete_topics && name != kafka::kShareTopic) {
+            x_context.emit({kDeletionIgnored, events::of_topic(name), "the topic is not deleted",
+                            "", "delete.topic.enable is false"});
             x_context.write(
                 {x_context.epoch_check(), zk::DeleteOp{paths::delete_topic(name), zk::kAnyVersion}},
                 PendingAny{});
@@ -85,6 +96,13 @@ std::set<std::int32_t> TopicDeletions::awaited_brokers(const std::string& topic)
 void TopicDeletions::start_deletion(const std::string& name, const TopicInfo& topic,
                                     Deletion& deletion) {
     deletion.step = Deletion::Step::stopping;
+    if (deletion.topic_id.is_zero()) {  // otherwise this is a repetition
+        x_context.emit({kTopicDeleted, events::of_topic(name),
+                        "the topic is deleted with all its records",
+                        fmt::format("{} partitions, id {}", topic.partitions.size(),
+                                    topic.record.id.to_string()),
+                        "it is listed in /admin/delete_topics"});
+    }
     deletion.topic_id = topic.record.id;
     for (const auto& [number, partition] : topic.partitions) {
         const kafka::TopicPartition at{name, kafka::PartitionId(number)};

@@ -1,10 +1,12 @@
 #include "broker/replica/hand_over.h"
 
-#include "lib/base/log.h"
+#include "broker/events/event.h"
 
 namespace millrace::broker::replica {
 
 namespace {
+
+constexpr events::Kind kLeadershipGivenUp{"leadership_given_up", "replica", LogLevel::warning};
 
 constexpr Duration kHandOverMax = 5s;
 // A report makes the controller send all partitions of the broker, so partitions share one.
@@ -16,8 +18,9 @@ void HandOver::begin(Partition& partition, std::string_view reason) {
     if (!partition.leads() || x_pending.contains(partition.id())) {
         return;
     }
-    log_warning("replica", "{}: this broker gives up the leadership, because {}",
-                partition.id().to_string(), reason);
+    x_replicas.surroundings().events.emit({kLeadershipGivenUp, events::of_partition(partition.id()),
+                                           "this broker gives up the leadership", "",
+                                           std::string(reason)});
     partition.set_handing_over(true);
     x_pending[partition.id()] = {.deadline = x_loop.now() + kHandOverMax};
     if (x_pending.size() == 1) {

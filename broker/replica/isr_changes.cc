@@ -45,8 +45,8 @@ IsrChanges::~IsrChanges() {
 
 void IsrChanges::propose(const Partition& partition, const IsrProposal& proposal) {
     if (!proposal.isr.empty()) {
-        log_info("replica", "{}: proposes the ISR {}", partition.id().to_string(),
-                 fmt::join(proposal.isr, ","));
+        log_debug("replica", "{}: proposes the ISR {}", partition.id().to_string(),
+                  fmt::join(proposal.isr, ","));
     }
     x_waiting.insert_or_assign(
         partition.id(), Waiting{partition.log().topic_id().value_or(kafka::Uuid{}), proposal});

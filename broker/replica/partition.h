@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/events/event.h"
 #include "broker/log/partition/partition_log.h"
 #include "broker/replica/hold.h"
 #include "broker/replica/leader.h"
@@ -40,6 +41,7 @@ struct Surroundings {
     // Whether a leader with an empty log must not serve yet, because a bucket may have its records.
     std::function<bool(const Partition&)> awaits_bucket = nullptr;
     std::shared_ptr<Hold> hold = std::make_shared<Hold>();
+    events::Sink events = {};
 };
 
 // What a partition can have to tell. A new leadership is told to all who wait.

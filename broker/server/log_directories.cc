@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/log/directory/empty_copies.h"
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
@@ -11,6 +12,9 @@
 namespace millrace::broker::server {
 
 namespace {
+
+constexpr events::Kind kDirectoryUnusable{"directory_unusable", "log", LogLevel::error,
+                                          events::Weight::audit};
 
 constexpr unsigned kRecoveryThreadsMax = 8;  // unless more are asked for
 
@@ -45,6 +49,7 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
         options.direct_write_bytes = static_cast<std::size_t>(settings().direct_write_bytes);
         options.scrub = {settings().scrub_interval_ms, settings().scrub_bytes_per_second};
         options.reserve_bytes = settings().disk_reserve_bytes;
+        options.events = x_hooks.events;
         options.sync_times = &x_sync_times;
         options.on_offline = [this, path](const Error& error) {
             if (!is_any_online()) {
@@ -63,8 +68,10 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
         }
         auto opened = log::LogDirectory::open(x_runtime, options);
         if (!opened && is_disk_failure(opened.error())) {
-            log_error("log", "log directory {} cannot be used and is offline: {}", path,
-                      opened.error().message);
+            x_hooks.events.emit_at_once(
+                {kDirectoryUnusable, events::of_cluster(),
+                 fmt::format("log directory {} cannot be used and is offline: {}", path,
+                             opened.error().message)});
             failure = fail(opened.error());
             x_directories.push_back(
                 log::LogDirectory::offline_entry(x_runtime, std::move(options)));

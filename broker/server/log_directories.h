@@ -25,6 +25,7 @@ class LogDirectories {
         std::function<void()> on_failure;
         // Runs at once when the last directory has gone offline.
         std::function<void()> on_last_failure;
+        events::Sink events = {};
     };
 
     // `config` outlives this object.

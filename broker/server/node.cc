@@ -1,8 +1,8 @@
 #include "broker/server/node.h"
 
 #include <map>
-#include <set>
 
+#include <algorithm>
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
 #include "broker/backup/service/backup_service.h"
@@ -32,6 +32,8 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
                   }),
       x_directories(runtime, x_config, directory_hooks()),
       x_session(runtime, x_config, session_hooks()),
+      x_znodes(runtime.loop,
+               [this] { return x_cluster->is_controller() ? x_controller->core().epoch() : -1; }),
       x_history(runtime.loop, x_session, x_metadata,
                 {.on_deposed = [this](auto epoch) { api::note_later_epoch(*x_services, epoch); },
                  .on_fatal = [this] { end(kExitStart); }}),
@@ -50,7 +52,7 @@ Node::~Node() {
 }
 
 LogDirectories::Hooks Node::directory_hooks() {
-    LogDirectories::Hooks hooks;
+    LogDirectories::Hooks hooks{.events = x_events.sink()};
     hooks.config_of = [this](const std::string& topic) { return topic_settings(topic).log; };
     hooks.is_assigned = [this](const log::PartitionLog& log) {
         const controller::CachedTopic* topic = x_metadata.topic(log.partition().topic);
@@ -100,7 +102,7 @@ Status Node::start(const std::function<void(std::string)>& on_progress, unsigned
     TRY(x_listeners.prepare());
     TRY(x_session.prepare());
     TRY(backup::BackupService::check_settings(config()));
-    x_tier = TRY(tier::TierService::make(x_runtime, config()));
+    x_tier = TRY(tier::TierService::make(x_runtime, x_znodes, config()));
     x_state = BrokerState::recovery;
     TRY(x_directories.open(on_progress, processors));
     TRY(x_history.open(directories()));
@@ -180,12 +182,11 @@ void Node::use_session() {
                                         x_scram_users.set_cluster_id_node(answer.value);
                                     }
                                 });
+    x_znodes.attach(x_session.client(), *x_session.reads());
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
-    x_feature_watch->attach(x_session.client(), *x_session.reads());
-    x_links->attach(x_session.client(), *x_session.reads());
-    x_tier->attach(x_session.client(), *x_session.reads());
-    x_backups->attach(x_session.client(), *x_session.reads());
+    x_feature_watch->attach();
+    std::ranges::for_each(x_node_features, &NodeFeature::attach);
     x_configs.attach(x_session.client(), broker_id(),
                      [this] { x_feature_watch->when_known([this] { load_stored_state(); }); });
 }
@@ -195,7 +196,13 @@ void Node::load_stored_state() {
         [this] { load_tokens([this] { learn_group_topic([this] { settings_loaded(); }); }); });
 }
 
+void Node::detach_znodes() {
+    x_znodes.detach();
+    std::ranges::for_each(x_node_features, &NodeFeature::detach);
+}
+
 void Node::session_ended() {
+    detach_znodes();
     if (x_tokens != nullptr) {
         x_tokens->detach();
     }
@@ -204,10 +211,6 @@ void Node::session_ended() {
         x_acls->detach();
     }
     if (x_cluster != nullptr) {
-        x_feature_watch->detach();
-        x_links->detach();
-        x_tier->detach();
-        x_backups->detach();
         x_cluster->set_client(nullptr);
         x_controller->session_expired();
     }
@@ -216,6 +219,7 @@ void Node::session_ended() {
 
 void Node::make_replicas() {
     replica::Surroundings around = replica_surroundings(settings(), broker_id(), x_runtime.loop);
+    around.events = x_events.sink();
     around.propose = [this](const replica::Partition& partition, const replica::IsrProposal& isr) {
         x_replication->propose(partition, isr);
     };
@@ -237,6 +241,7 @@ void Node::make_controller() {
     auto options =
         controller_options(settings(), broker_id(), x_listeners.listeners().inter_broker);
     options.client = peer_client();
+    options.events = x_events.sink();
     options.own_address = [this] { return own_address(x_listeners.listeners()); };
     options.epoch_floor = [this](const std::string& topic) {
         return std::max(x_links->epoch_floor(topic),
@@ -259,10 +264,10 @@ void Node::make_services() {
     make_replicas();
     make_controller();
     x_cluster = std::make_unique<ClusterService>(
-        x_runtime.loop, broker_id(), x_config, x_metadata, *x_controller, x_configs,
+        x_runtime.loop, x_znodes, broker_id(), x_config, x_metadata, *x_controller, x_configs,
         std::bind_front(&HistoryWatch::remember, &x_history), x_session.security().network());
-    x_tokens =
-        TokenStore::make(x_runtime.loop, config(), [this] { return x_cluster->is_controller(); });
+    const auto controls = [this] { return x_cluster->is_controller(); };
+    x_tokens = TokenStore::make(loop(), config(), controls, x_events.sink());
     x_scram_users.set_tokens(x_tokens.get());
     x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, x_config,
                                                    x_metadata, x_features);
@@ -279,7 +284,8 @@ void Node::make_services() {
     x_features.add({.feature = kafka::Feature::share,
                     .on_level = [this] { x_queues->set_levels(x_features.levels()); }});
     if (!settings().authorizer.empty()) {
-        x_acls = std::make_unique<AclStore>(x_runtime.loop, settings());
+        x_acls =
+            std::make_unique<AclStore>(loop(), x_znodes, settings(), controls, x_events.sink());
     }
     x_services = std::make_unique<api::Services>(
         api::Services{.loop = x_runtime.loop,
@@ -300,33 +306,34 @@ void Node::make_services() {
                       .authorization = x_acls == nullptr ? nullptr : &x_acls->authorization(),
                       .tokens = x_tokens.get(),
                       .fetch_sessions = {settings().fetch_sessions_max, x_runtime.loop.random()},
-                      .on_metadata = [this] { metadata_changed(); }});
+                      .on_metadata = [this] { metadata_changed(); },
+                      .events = x_events.sink(),
+                      .recorder = &x_events});
     x_services->admits = std::bind_front(&HistoryWatch::admits, &x_history);
-    x_services->check_settings = [this](const Config& next) {
-        return x_listeners.check_settings(next);
-    };
+    x_services->check_settings = std::bind_front(&ListenerSet::check_settings, &x_listeners);
     x_dead_letters = std::make_unique<api::DeadLetterWriter>(peers, *x_services);
-    make_links_and_backups(peers);
+    make_node_features(peers);
 }
 
-void Node::make_links_and_backups(const api::Peers& peers) {
+void Node::make_node_features(const api::Peers& peers) {
     x_links = link::LinkService::make(
-        peers, *x_services,
+        peers, *x_services, x_znodes,
         {.check_epoch_floor = [this](const auto& topic) { x_controller->settings_changed(topic); },
          .on_used = [this] { x_cluster->keep_producer_ids_apart(loop().random()); }});
     x_services->links = x_links.get();
     x_tier->connect(*x_services);
     x_backups = backup::BackupService::make(
-        peers, *x_services, *x_tier,
+        peers, *x_services, x_znodes, *x_tier,
         {std::bind_front(&HistoryWatch::raise_epochs_above, &x_history),
          std::bind_front(&ClusterService::set_lowest_producer_id, x_cluster.get())});
     x_services->backups = x_backups.get();
     x_cluster->set_restore_gate([this] { return x_backups->is_closed(); });
+    x_node_features = {x_backups.get(), x_links.get(), x_tier.get()};
 }
 
 void Node::make_feature_watch() {
     x_feature_watch = std::make_unique<FeatureWatch>(
-        broker_id(), x_features, *x_replicas,
+        x_znodes, broker_id(), x_features, *x_replicas,
         FeatureWatch::Hooks{.on_change =
                                 [this] {
                                     x_controller->levels_changed();
@@ -406,7 +413,7 @@ void Node::settings_loaded() {
         x_directories.start();
         x_replicas->mover().resume();
         x_directories.start_cleaner();
-        x_tier->start();
+        std::ranges::for_each(x_node_features, &NodeFeature::start);
         if (const Status serving = x_listeners.serve(*x_services); !serving) {
             log_error("listener", "{}", serving.error().message);
             end(kExitStart);
@@ -435,8 +442,7 @@ std::optional<runtime::Endpoint> Node::address_of(std::int32_t id) const {
 void Node::cluster_changed() {
     if (x_backups != nullptr) {
         x_cluster->cluster_changed();
-        x_links->controller_changed();
-        x_backups->controller_changed();
+        std::ranges::for_each(x_node_features, &NodeFeature::controller_changed);
     }
 }
 
@@ -562,16 +568,11 @@ void Node::finish_stop() {
     x_state = BrokerState::shutting_down;
     x_session.abandon();
     x_directories.stop_cleaner();
-    if (x_feature_watch != nullptr) {
-        x_feature_watch->detach();
-    }
     x_listeners.stop();
+    detach_znodes();
     if (x_replication != nullptr) {
         x_dead_letters.reset();
-        x_backups->stop();
-        x_links->stop();
-        x_tier->stop();
-        x_tier->detach();
+        std::ranges::for_each(x_node_features, &NodeFeature::stop);
         x_replication->stop();
         x_transactions->stop();
         x_replicas->mover().stop();

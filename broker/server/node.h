@@ -13,10 +13,12 @@
 #include "broker/cluster/controller_driver.h"
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/feature_watch.h"
+#include "broker/cluster/node_feature.h"
 #include "broker/cluster/scram_users.h"
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
+#include "broker/events/recorder.h"
 #include "broker/queue/delivery/queues.h"
 #include "broker/replica/replication.h"
 #include "broker/server/deleted_topics.h"
@@ -96,6 +98,7 @@ class Node {
     const tier::TierService* tier() const { return x_services ? x_tier.get() : nullptr; }
     const log::Cleaner* cleaner() const { return x_directories.cleaner(); }
 
+    const events::RecentEvents& recent_events() const { return x_events.recent(); }
     runtime::Loop& loop() const { return x_runtime.loop; }
     runtime::DiskPool& workers() const { return x_runtime.disk; }
     // In force now.
@@ -116,12 +119,13 @@ class Node {
     // Loads what else must be known before the broker serves, once the settings and levels are.
     void load_stored_state();
     void session_ended();
+    void detach_znodes();
     void update_listeners();
     // then runs when the delegation tokens are known, if there can be any.
     void load_tokens(std::function<void()> then);
     void make_services();
     void make_replicas();
-    void make_links_and_backups(const api::Peers& peers);
+    void make_node_features(const api::Peers& peers);
     void make_controller();
     void make_feature_watch();
     // then runs when the ACLs are known, if the broker has an authorizer.
@@ -143,6 +147,7 @@ class Node {
     void end(int exit_code);
 
     runtime::Runtime x_runtime;
+    events::Recorder x_events{x_runtime.loop};
     settings::BrokerConfig x_config;
     std::function<void(int)> x_on_end;
     BrokerState x_state = BrokerState::not_running;
@@ -151,6 +156,7 @@ class Node {
     ListenerSet x_listeners;
     LogDirectories x_directories;
     ZkSession x_session;
+    Znodes x_znodes;
     HistoryWatch x_history;
     DeletedTopics x_deleted_topics;
     // The epochs of this broker and of the controller at the last UpdateMetadata.
@@ -176,6 +182,7 @@ class Node {
     std::unique_ptr<link::LinkService> x_links;
     std::unique_ptr<tier::TierService> x_tier;
     std::unique_ptr<backup::BackupService> x_backups;
+    std::vector<NodeFeature*> x_node_features;  // those three, once the broker is registered
     std::unique_ptr<ControlledShutdown> x_shutdown;
     std::int32_t x_shutdown_epoch = 0;  // of the controller that x_shutdown has last asked
     bool x_stopping = false;

@@ -96,6 +96,7 @@ enum class ApiKey : std::int16_t {
     describe_backup = 20004,
     run_backup_command = 20005,
     backup_work = 20006,
+    describe_events = 20007,
 };
 
 // Only Millrace serves these APIs, and ApiVersions does not list them.

@@ -6,6 +6,7 @@
 #include "lib/kafka/backup.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/controller.h"
+#include "lib/kafka/events.h"
 #include "lib/kafka/groups.h"
 #include "lib/kafka/handshake.h"
 #include "lib/kafka/links.h"
@@ -106,6 +107,7 @@ CommitLinkOffsetsResponse to(const CommitLinkOffsetsRequest&);
 DescribeBackupResponse to(const DescribeBackupRequest&);
 RunBackupCommandResponse to(const RunBackupCommandRequest&);
 BackupWorkResponse to(const BackupWorkRequest&);
+DescribeEventsResponse to(const DescribeEventsRequest&);
 
 }  // namespace response
 

@@ -13,6 +13,7 @@ using broker::replica::Partition;
 
 void ReplicaChecks::begins(const std::string& machine) {
     x_running_since.erase(machine);
+    x_reported_losses.forget(machine);
     x_tiered_starts.forget(machine);
     x_accidents->begins(machine);
     if (!x_damaged.contains(machine) && !x_accidents->has_harmed(machine)) {
@@ -68,6 +69,9 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
         return;
     }
     x_accidents->look(machine, node);
+    if (!x_has_ended) {
+        x_reported_losses.look(machine, node);
+    }
     x_tiered_starts.look(machine, *node.replicas(), x_rewinding);
     if (!x_removals.has_retention()) {
         return;

@@ -10,6 +10,7 @@
 #include "broker/server/node.h"
 #include "tests/sim/accidents/accidents.h"
 #include "tests/sim/checks/removal_checks.h"
+#include "tests/sim/checks/reported_losses.h"
 #include "tests/sim/checks/tiered_starts.h"
 #include "tests/sim/world.h"
 
@@ -69,6 +70,7 @@ class ReplicaChecks {
     World& x_world;
     RemovalChecks& x_removals;
     TieredStarts x_tiered_starts;
+    ReportedLosses x_reported_losses{x_world};
     std::unique_ptr<Accidents> x_accidents;
     Observer x_observer;
     std::set<std::string> x_damaged;

@@ -40,8 +40,8 @@ class AgreeableCluster final : public api::Cluster {
         }
         answer(std::move(outcomes), std::move(then));
     }
-    void delete_topics(std::vector<std::string> topics, std::int32_t,
-                       api::TopicOutcomes then) override {
+    void delete_topics(std::vector<std::string> topics, std::int32_t, api::TopicOutcomes then,
+                       const events::Asker&) override {
         std::vector<api::TopicOutcome> outcomes;
         for (const std::string& topic : topics) {
             outcomes.push_back({.topic = topic, .error = ErrorCode::request_timed_out});
@@ -70,14 +70,15 @@ class AgreeableCluster final : public api::Cluster {
     }
     void catch_up_configs(std::function<void()> then) override { x_loop.post(std::move(then)); }
     void alter_config(std::string, api::ConfigChanges, bool,
-                      std::function<void(ErrorCode, std::string)> then) override {
+                      std::function<void(ErrorCode, std::string)> then,
+                      const events::Asker&) override {
         x_loop.post([then = std::move(then)] { then(ErrorCode::none, ""); });
     }
     void new_producer_id(std::function<void(ErrorCode, std::int64_t)> then) override {
         x_loop.post([then = std::move(then), id = ++x_last_id] { then(ErrorCode::none, id); });
     }
     void elect_leaders(controller::ElectionKind, const std::set<kafka::TopicPartition>& partitions,
-                       std::int32_t, api::PartitionOutcomes then) override {
+                       std::int32_t, api::PartitionOutcomes then, const events::Asker&) override {
         std::vector<controller::PartitionOutcome> outcomes;
         for (const kafka::TopicPartition& partition : partitions) {
             outcomes.push_back({.partition = partition});
@@ -85,12 +86,12 @@ class AgreeableCluster final : public api::Cluster {
         x_loop.post([outcomes = std::move(outcomes), then = std::move(then)] { then(outcomes); });
     }
     void alter_reassignments(const controller::WantedReplicas& wanted, bool /*may_resize*/,
-                             api::PartitionOutcomes then) override {
+                             api::PartitionOutcomes then, const events::Asker&) override {
         std::set<kafka::TopicPartition> partitions;
         for (const auto& [partition, target] : wanted) {
             partitions.insert(partition);
         }
-        elect_leaders(controller::ElectionKind::preferred, partitions, 0, std::move(then));
+        elect_leaders(controller::ElectionKind::preferred, partitions, 0, std::move(then), {});
     }
     std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments()
         const override {

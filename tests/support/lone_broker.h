@@ -12,6 +12,7 @@
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/share_service.h"
 #include "broker/drivers/transaction_service.h"
+#include "broker/events/recorder.h"
 #include "broker/queue/delivery/queues.h"
 #include "broker/replica/replication.h"
 #include "lib/base/check.h"
@@ -103,6 +104,7 @@ struct LoneBroker {
     millrace::testing::MemoryFileSystem files;
     millrace::testing::SilentNetwork network;
     runtime::Runtime runtime{loop, network, files, disk};
+    events::Recorder recorder{loop};
     AgreeableCluster cluster{loop};
     controller::MetadataCache metadata;
     api::Features features;
@@ -187,7 +189,8 @@ struct LoneBroker {
                           .cluster = cluster,
                           .offload = *offload,
                           .fetch_sessions = {config.values().fetch_sessions_max, loop.random()},
-                          .on_metadata = [] {}});
+                          .on_metadata = [] {},
+                          .recorder = &recorder});
     }
 };
 

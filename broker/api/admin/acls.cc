@@ -5,7 +5,6 @@
 #include "broker/api/call/authorization.h"
 #include "broker/api/call/handlers.h"
 #include "lib/base/collections.h"
-#include "lib/base/log.h"
 #include "lib/kafka/acl_messages.h"
 
 namespace millrace::broker::api {
@@ -78,12 +77,6 @@ void set_error(auto& result, const ResourcePattern& pattern, const Error& error)
     constexpr std::size_t kPathMax = 300;
     result.error_message = fmt::format("{} cannot be changed: {}",
                                        acl::path_of(pattern).substr(0, kPathMax), error.message);
-}
-
-void log_changes(const kafka::Principal& by, std::string_view verb, std::size_t count) {
-    if (count > 0) {
-        log_info("acl", "{} has {} {} ACLs", by.to_string(), verb, count);
-    }
 }
 
 // The edits of a request, one for each pattern, and which parts of the request each one serves.
@@ -161,16 +154,13 @@ void delete_acls(Authorization& authorization, const std::vector<AclFilter>& fil
         return;
     }
     authorization.store.edit(
-        std::move(wanted.edits), [call, count = filters.size(), parts = std::move(wanted.parts)](
-                                     const auto& edits, const AclStore::Outcomes& outcomes) {
+        std::move(wanted.edits),
+        [call, count = filters.size(), parts = std::move(wanted.parts)](
+            const auto& edits, const AclStore::Outcomes& outcomes) {
             kafka::DeleteAclsResponse response = deletion_answer(count, edits, parts, outcomes);
-            std::size_t deleted = 0;
-            for (const auto& result : response.filter_results) {
-                deleted += result.matching_acls.size();
-            }
-            log_changes(call.principal(), "deleted", deleted);
             call.respond(response);
-        });
+        },
+        call.asker());
 }
 
 }  // namespace
@@ -212,19 +202,17 @@ void handle_create_acls(Services& services, kafka::CreateAclsRequest request,
         std::move(wanted.edits),
         [call, response = std::move(response), parts = std::move(wanted.parts)](
             const auto& edits, const AclStore::Outcomes& outcomes) mutable {
-            std::size_t created = 0;
             for (std::size_t i = 0; i < edits.size(); ++i) {
                 if (outcomes[i]) {
-                    created += edits[i].added.size();
                     continue;
                 }
                 for (const std::size_t part : parts[i]) {
                     set_error(response.results[part], edits[i].pattern, outcomes[i].error());
                 }
             }
-            log_changes(call.principal(), "created", created);
             call.respond(response);
-        });
+        },
+        call.asker());
 }
 
 void handle_delete_acls(Services& services, kafka::DeleteAclsRequest request,

@@ -7,6 +7,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
+#include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/consistency.h"
 #include "broker/settings/group_values.h"
@@ -17,6 +18,9 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::ErrorCode;
+
+constexpr events::Kind kLogLevelChanged{"log_level_changed", "config", LogLevel::warning,
+                                        events::Weight::change, true};
 
 enum class Operation : std::int8_t { set = 0, remove = 1, append = 2, subtract = 3 };
 
@@ -328,7 +332,7 @@ void try_out(const Services& services, bool replace, Planned& plan) {
 // Changes the levels of loggers, all of them or none. They are stored nowhere.
 Planned alter_loggers(Services& services,
                       const kafka::IncrementalAlterConfigsRequest::Resource& resource,
-                      bool validate_only) {
+                      bool validate_only, const events::Asker& by) {
     if (resource.resource_name != std::to_string(services.broker_id)) {
         return refused_plan(ErrorCode::invalid_request,
                             fmt::format("Unexpected broker id, expected {} but received '{:.200}'",
@@ -353,8 +357,11 @@ Planned alter_loggers(Services& services,
     if (!validate_only) {
         const auto levels = next.levels();
         for (const auto& config : resource.configs) {
-            log_warning("config", "Updated the log level of {} to {}", config.name,
-                        levels.at(config.name));
+            // Logged while the former levels still apply.
+            services.events.emit_at_once({kLogLevelChanged, events::of_broker(services.broker_id),
+                                          fmt::format("Updated the log level of {} to {}",
+                                                      config.name, levels.at(config.name)),
+                                          "", "", by});
         }
         set_log_thresholds(next.thresholds());
         services.loggers = std::move(next);
@@ -390,15 +397,17 @@ void carry_out(Services& services, const std::shared_ptr<Pending<Request>>& pend
         return;
     }
     ++pending->open;
-    services.cluster.alter_config(std::move(plan.entity), std::move(plan.changes), replace,
-                                  [pending, at](ErrorCode error, const std::string& message) {
-                                      auto& late = pending->response.responses[at];
-                                      late.error_code = wire_code(error);
-                                      if (!message.empty()) {
-                                          late.error_message = message;
-                                      }
-                                      pending->finish_one();
-                                  });
+    services.cluster.alter_config(
+        std::move(plan.entity), std::move(plan.changes), replace,
+        [pending, at](ErrorCode error, const std::string& message) {
+            auto& late = pending->response.responses[at];
+            late.error_code = wire_code(error);
+            if (!message.empty()) {
+                late.error_message = message;
+            }
+            pending->finish_one();
+        },
+        pending->call.asker());
 }
 
 // Both APIs: plan_one adds one setting to a plan.
@@ -419,7 +428,8 @@ void alter_resources(Services& services, const Request& request, const Call<Requ
             if (plan.error == ErrorCode::none && resource.resource_type == kBrokerLoggerResource) {
                 // Nothing is left to write, so the result is passed on like that of a validation.
                 carry_out(services, pending, i,
-                          alter_loggers(services, resource, request.validate_only), replace, true);
+                          alter_loggers(services, resource, request.validate_only, call.asker()),
+                          replace, true);
                 continue;
             }
         }

@@ -69,7 +69,8 @@ void handle_elect_leaders(Services& services, ElectLeadersRequest request,
         [call,
          asked_for_all = !request.topic_partitions](const std::vector<PartitionOutcome>& outcomes) {
             call.respond(election_response(outcomes, asked_for_all));
-        });
+        },
+        call.asker());
 }
 
 }  // namespace millrace::broker::api

@@ -6,6 +6,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/distinct.h"
 #include "broker/api/call/handlers.h"
+#include "broker/events/event.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/settings/cordon.h"
@@ -16,6 +17,8 @@ namespace {
 using kafka::DescribeLogDirsRequest;
 using kafka::DescribeLogDirsResponse;
 using kafka::ErrorCode;
+
+constexpr events::Kind kMoveRequested{"move_requested", "log"};
 
 constexpr Duration kMoveStoredWaitMax = 5s;
 
@@ -119,12 +122,14 @@ log::LogDirectory* find_directory(const Services& services, const std::string& p
 
 // Kafka's ReplicaManager.alterReplicaLogDirs.
 ErrorCode move_replica(Services& services, const kafka::TopicPartition& id,
-                       log::LogDirectory* destination) {
+                       log::LogDirectory* destination, const events::Asker& by) {
     if (destination == nullptr) {
         return ErrorCode::log_dir_not_found;
     }
     const Status status = services.replicas.move(id, *destination);
     if (status) {
+        services.events.emit({kMoveRequested, events::of_partition(id),
+                              "the replica is to be in " + destination->path(), "", "", by});
         return ErrorCode::none;
     }
     // The tools repeat the request after replica_not_available.
@@ -232,7 +237,8 @@ void handle_alter_replica_log_dirs(Services& services, kafka::AlterReplicaLogDir
             const bool fits =
                 may_fit && log::has_future_folder_name({topic, kafka::PartitionId(partition)});
             const ErrorCode error =
-                fits ? move_replica(services, {topic, kafka::PartitionId(partition)}, destination)
+                fits ? move_replica(services, {topic, kafka::PartitionId(partition)}, destination,
+                                    call.asker())
                      : ErrorCode::invalid_topic_exception;
             answers.partitions.push_back(
                 {.partition_index = partition, .error_code = wire_code(error)});
@@ -254,6 +260,8 @@ void handle_describe_log_dirs(Services& services, DescribeLogDirsRequest request
             response.results.push_back(describe_log_dir(replicas, *directory, asked));
             response.results.back().is_cordoned = is_cordoned;
             if (with_bucket) {
+                response.results.back().reserve_bytes =
+                    static_cast<std::int64_t>(directory->space().reserve_bytes);
                 describe_remote_parts(*directory, response.results.back());
             }
         }

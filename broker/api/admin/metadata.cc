@@ -151,7 +151,8 @@ void describe_asked(Services& services, const MetadataRequest& request,
         }
     }
     if (!to_create.empty()) {
-        services.cluster.create_topics(std::move(to_create), {.timeout_ms = 0, .automatic = true},
+        services.cluster.create_topics(std::move(to_create),
+                                       {.timeout_ms = 0, .automatic = true, .by = call.asker()},
                                        [](const std::vector<TopicOutcome>&) {});
     }
 }

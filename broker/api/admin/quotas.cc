@@ -216,7 +216,8 @@ void write_from(Services& services, const std::shared_ptr<QuotaAlteration>& alte
             }
             services.loop.post(
                 [&services, alteration, next] { write_from(services, alteration, next + 1); });
-        });
+        },
+        alteration->call.asker());
 }
 
 }  // namespace

@@ -74,11 +74,13 @@ void handle_alter_partition_reassignments(Services& services,
     }
     const bool may_resize = request.allow_replication_factor_change;
     services.cluster.alter_reassignments(
-        wanted, may_resize, [call, may_resize](const std::vector<PartitionOutcome>& outcomes) {
+        wanted, may_resize,
+        [call, may_resize](const std::vector<PartitionOutcome>& outcomes) {
             auto response = reassignment_response(outcomes);
             response.allow_replication_factor_change = may_resize;
             call.respond(response);
-        });
+        },
+        call.asker());
 }
 
 void handle_list_partition_reassignments(Services& services,

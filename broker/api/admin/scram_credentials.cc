@@ -166,7 +166,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
             }
             self->go_on();
         };
-        x_cluster.alter_config(entity, user.changes, false, written);
+        x_cluster.alter_config(entity, user.changes, false, written, x_call.asker());
     }
 
     Cluster& x_cluster;

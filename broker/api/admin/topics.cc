@@ -235,7 +235,8 @@ void handle_create_topics(Services& services, kafka::CreateTopicsRequest request
     }
     const CreateOptions options{.validate_only = request.validate_only,
                                 .timeout_ms = request.timeout_ms,
-                                .admit = mutation_quota(services, call, 6)};
+                                .admit = mutation_quota(services, call, 6),
+                                .by = call.asker()};
     services.cluster.create_topics(
         specs, options,
         [&services, call, specs, refused = std::move(refused)](std::vector<TopicOutcome> outcomes) {
@@ -298,7 +299,8 @@ void handle_create_partitions(Services& services, kafka::CreatePartitionsRequest
         std::move(wanted),
         {.validate_only = request.validate_only,
          .timeout_ms = request.timeout_ms,
-         .admit = mutation_quota(services, call, 3)},
+         .admit = mutation_quota(services, call, 3),
+         .by = call.asker()},
         [call, refused = std::move(refused)](std::vector<TopicOutcome> outcomes) {
             outcomes.insert(outcomes.end(), refused.begin(), refused.end());
             call.respond(partitions_answer<kafka::CreatePartitionsResponse>(outcomes));
@@ -310,7 +312,7 @@ namespace {
 // The last cut of a topic that is deleted by mistake is to have all its records. Meanwhile a name
 // may pass to another topic, which stays.
 void delete_after_cut(Services& services, const std::vector<std::string>& names,
-                      std::int32_t timeout_ms, const TopicOutcomes& then) {
+                      std::int32_t timeout_ms, const events::Asker& by, const TopicOutcomes& then) {
     const auto id_of = [&services](const std::string& name) {
         const controller::CachedTopic* topic = services.metadata.topic(name);
         return topic == nullptr ? kafka::Uuid() : topic->id;
@@ -319,7 +321,7 @@ void delete_after_cut(Services& services, const std::vector<std::string>& names,
     for (const std::string& name : names) {
         wanted.push_back({name, ErrorCode::unknown_topic_or_partition, "", id_of(name)});
     }
-    const auto go_on = [&services, id_of, wanted, timeout_ms, then] {
+    const auto go_on = [&services, id_of, wanted, timeout_ms, by, then] {
         std::vector<std::string> same;
         std::vector<TopicOutcome> gone;
         for (const TopicOutcome& topic : wanted) {
@@ -330,10 +332,12 @@ void delete_after_cut(Services& services, const std::vector<std::string>& names,
             }
         }
         services.cluster.delete_topics(
-            std::move(same), timeout_ms, [gone, then](std::vector<TopicOutcome> outcomes) {
+            std::move(same), timeout_ms,
+            [gone, then](std::vector<TopicOutcome> outcomes) {
                 outcomes.insert(outcomes.end(), gone.begin(), gone.end());
                 then(std::move(outcomes));
-            });
+            },
+            by);
     };
     services.backups == nullptr ? go_on() : services.backups->after_next_cut(go_on);
 }
@@ -377,7 +381,7 @@ void handle_delete_topics(Services& services, kafka::DeleteTopicsRequest request
                                  .topic_id = topic->id});
         }
     }
-    delete_after_cut(services, admitted, timeout_ms,
+    delete_after_cut(services, admitted, timeout_ms, call.asker(),
                      [answer, throttled](std::vector<TopicOutcome> outcomes) {
                          outcomes.insert(outcomes.end(), throttled.begin(), throttled.end());
                          answer(std::move(outcomes));

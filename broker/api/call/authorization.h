@@ -7,6 +7,7 @@
 #include "broker/acl/audit_log.h"
 #include "broker/acl/authorizer.h"
 #include "broker/acl/nodes.h"
+#include "broker/events/event.h"
 
 namespace millrace::broker::api {
 
@@ -21,7 +22,8 @@ class AclStore {
 
     // then runs when the edits are stored, and in force on this broker.
     virtual void edit(std::vector<acl::Edit> edits,
-                      std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then) = 0;
+                      std::function<void(const std::vector<acl::Edit>&, const Outcomes&)> then,
+                      const events::Asker& by = {}) = 0;
     // then runs when the changes that any broker has stored before this call are in force here, or after a second.
     virtual void catch_up(std::function<void()> then) = 0;
 };

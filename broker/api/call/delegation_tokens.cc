@@ -5,13 +5,18 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
-#include "lib/base/log.h"
+#include "broker/events/event.h"
 
 namespace millrace::broker::api {
 namespace {
 
 using kafka::ErrorCode;
 using kafka::Principal;
+
+constexpr events::Kind kTokenCreated{"token_created", "token"};
+constexpr events::Kind kTokenRenewed{"token_renewed", "token"};
+constexpr events::Kind kTokenRemoved{"token_removed", "token", LogLevel::info,
+                                     events::Weight::audit};
 
 // Tokens are for clients that have logged in with a credential of their own.
 template <class Request>
@@ -100,18 +105,31 @@ void set_expiry(Services& services, const Call<Request>& call, BytesView hmac,
         return;
     }
     const DelegationToken* found = services.tokens->find_by_hmac(as_text(hmac));
+    const auto when_stored = [&](const events::Kind& kind, std::string what, WallTime expiry) {
+        const events::Event event{
+            kind, {events::Scope::token, found->id}, std::move(what), "", "", call.asker()};
+        return [sink = services.events, event, respond, expiry](ErrorCode error) {
+            if (error == ErrorCode::none) {
+                sink.emit(event);
+            }
+            respond(expiry, error);
+        };
+    };
     if (found == nullptr) {
         respond(now, ErrorCode::delegation_token_not_found);
     } else if (!may_renew(*found, call.principal())) {
         respond(now, ErrorCode::delegation_token_owner_mismatch);
     } else if (period_ms < 0) {
-        services.tokens->remove(found->id, std::bind_front(respond, now));
+        services.tokens->remove(found->id, when_stored(kTokenRemoved, "it is removed", now));
     } else if (found->has_expired(now)) {
         respond(now, ErrorCode::delegation_token_expired);
     } else {
         DelegationToken token = *found;
         token.expiry = std::min(token.max, after(now, period_ms));
-        services.tokens->update(token, std::bind_front(respond, token.expiry));
+        services.tokens->update(
+            token, when_stored(kTokenRenewed,
+                               fmt::format("it expires in {} ms", token.expiry.millis - now.millis),
+                               token.expiry));
     }
 }
 
@@ -156,10 +174,14 @@ void handle_create_delegation_token(Services& services, kafka::CreateDelegationT
         after(token.issued,
               request.max_lifetime_ms <= 0 ? longest : std::min(request.max_lifetime_ms, longest));
     token.expiry = std::min(token.max, after(token.issued, default_period(services)));
-    services.tokens->create(token, [call, token](ErrorCode error) {
+    services.tokens->create(token, [call, token, sink = services.events](ErrorCode error) {
         if (error == ErrorCode::none) {
-            log_info("token", "delegation token {} created for {}", token.id,
-                     quota::sanitize(token.owner.name));
+            sink.emit({kTokenCreated,
+                       {events::Scope::token, token.id},
+                       "it is created for " + token.owner.to_string(),
+                       "",
+                       "",
+                       call.asker()});
         }
         call.respond(created(token, error, call.version()));
     });

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/api/call/request_statistics.h"
+#include "broker/events/event.h"
 #include "broker/quota/client_quotas.h"
 #include "lib/kafka/principal.h"
 #include "lib/kafka/request_frame.h"
@@ -90,6 +91,9 @@ class Call {
     bool by_delegation_token() const { return x_exchange->by_delegation_token; }
     const std::string& listener() const { return x_exchange->listener; }
     const std::string& client_host() const { return x_exchange->client_host; }
+    events::Asker asker() const {
+        return {principal().to_string(), client_host().substr(client_host().find('/') + 1)};
+    }
     quota::Client client() const { return x_exchange->client(); }
     std::size_t request_bytes() const { return x_exchange->request_bytes; }
     const runtime::FrameOrigin& origin() const { return x_exchange->origin; }

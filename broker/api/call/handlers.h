@@ -84,6 +84,8 @@ Handler<kafka::ReportMirrorsRequest> handle_report_mirrors;
 Handler<kafka::DescribeBackupRequest> handle_describe_backup;
 Handler<kafka::RunBackupCommandRequest> handle_run_backup_command;
 Handler<kafka::BackupWorkRequest> handle_backup_work;
+// events.cc
+Handler<kafka::DescribeEventsRequest> handle_describe_events;
 // link_offsets.cc
 Handler<kafka::CommitLinkOffsetsRequest> handle_commit_link_offsets;
 // update_features.cc

@@ -14,6 +14,7 @@
 #include "broker/controller/partition_requests.h"
 #include "broker/drivers/features.h"
 #include "broker/drivers/offload.h"
+#include "broker/events/event.h"
 #include "broker/metadata/metadata_cache.h"
 #include "broker/metadata/topic_creation.h"
 #include "broker/quota/client_quotas.h"
@@ -63,6 +64,7 @@ struct CreateOptions {
     bool automatic = false;            // made by a Metadata request: an existing topic is no error
     // Asked for each valid topic with the number of its new partitions; false: THROTTLING_QUOTA_EXCEEDED.
     std::function<bool(std::size_t)> admit = [](std::size_t) { return true; };
+    events::Asker by = {};
 };
 
 // Changes of the settings of an entity. No value: the setting is taken away.
@@ -80,7 +82,7 @@ class Cluster {
     virtual void add_partitions(std::vector<controller::MorePartitions> topics,
                                 CreateOptions options, TopicOutcomes then) = 0;
     virtual void delete_topics(std::vector<std::string> topics, std::int32_t timeout_ms,
-                               TopicOutcomes then) = 0;
+                               TopicOutcomes then, const events::Asker& by = {}) = 0;
     // The own settings of an entity (controller::paths::topic_entity, …) as the coordinators gave them; empty when it has none.
     virtual const controller::ConfigMap& config_of(const std::string& entity) const = 0;
     // Asks the coordinators for an entity's settings, so that config_of shows what was written before this call, by whichever
@@ -94,7 +96,8 @@ class Cluster {
     virtual void catch_up_configs(std::function<void()> then) = 0;
     // replace: settings that are not named are taken away (the old AlterConfigs).
     virtual void alter_config(std::string entity, ConfigChanges changes, bool replace,
-                              std::function<void(kafka::ErrorCode, std::string)> then) = 0;
+                              std::function<void(kafka::ErrorCode, std::string)> then,
+                              const events::Asker& by = {}) = 0;
     // A fresh producer id. Errors: coordinator_load_in_progress while a block is being fetched in vain.
     virtual void new_producer_id(std::function<void(kafka::ErrorCode, std::int64_t)> then) = 0;
 
@@ -102,11 +105,12 @@ class Cluster {
     // leader.
     virtual void elect_leaders(controller::ElectionKind kind,
                                const std::set<kafka::TopicPartition>& partitions,
-                               std::int32_t timeout_ms, PartitionOutcomes then) = 0;
+                               std::int32_t timeout_ms, PartitionOutcomes then,
+                               const events::Asker& by) = 0;
     // Other replicas for partitions, when this broker is the controller. The outcome comes when the way there is written, not its end.
     // Without may_resize, a target with another replication factor is refused.
     virtual void alter_reassignments(const controller::WantedReplicas& wanted, bool may_resize,
-                                     PartitionOutcomes then) = 0;
+                                     PartitionOutcomes then, const events::Asker& by) = 0;
     // Partitions on their way, as the controller of this broker knows them.
     virtual std::map<kafka::TopicPartition, controller::PartitionAssignment> reassignments()
         const = 0;
@@ -170,6 +174,8 @@ struct Services {
     std::map<std::string, Instant> internal_topic_refused_at;
     RequestStatistics requests;
     Loggers loggers;
+    events::Sink events = {};
+    const events::Recorder* recorder = nullptr;  // of these events; the server sets both
 };
 
 }  // namespace millrace::broker::api

@@ -212,6 +212,7 @@ constexpr std::array kServed{
     serve<kafka::DescribeBackupRequest, handle_describe_backup>(Listed::never),
     serve<kafka::RunBackupCommandRequest, handle_run_backup_command>(Listed::never),
     serve<kafka::BackupWorkRequest, handle_backup_work>(Listed::never),
+    serve<kafka::DescribeEventsRequest, handle_describe_events>(Listed::never),
 };
 
 const Served* find_served(std::int16_t key) {
@@ -238,7 +239,9 @@ bool is_listed(const kafka::ApiInfo& api, const kafka::FeatureLevels& levels) {
     const Served* served = find_served(api.key);
     return served != nullptr &&
            (served->listed == Listed::always ||
-            (served->listed == Listed::with_raised_level && levels.is_any_raised()));
+            (served->listed == Listed::with_raised_level &&
+             (levels.has(kafka::Feature::group) || levels.has(kafka::Feature::share) ||
+              levels.of(kafka::Feature::transaction) > 0)));
 }
 
 void dispatch(Services& services, std::shared_ptr<Exchange> exchange, wire::Reader body) {

@@ -75,22 +75,21 @@ concept OneOf = (std::same_as<Request, Listed> || ...);
 
 // Their handlers ask Access themselves, for each resource of a request or after other checks.
 template <class Request>
-concept CheckedByHandler =
-    OneOf<Request, kafka::ProduceRequest, kafka::ListOffsetsRequest, kafka::MetadataRequest,
-          kafka::OffsetFetchRequest, kafka::FindCoordinatorRequest, kafka::DescribeGroupsRequest,
-          kafka::ConsumerGroupHeartbeatRequest, kafka::ConsumerGroupDescribeRequest,
-          kafka::ListGroupsRequest, kafka::ShareGroupHeartbeatRequest,
-          kafka::ShareGroupDescribeRequest, kafka::DescribeShareGroupOffsetsRequest,
-          kafka::AlterShareGroupOffsetsRequest, kafka::DeleteShareGroupOffsetsRequest,
-          kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest, kafka::CreatePartitionsRequest,
-          kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
-          kafka::OffsetForLeaderEpochRequest, kafka::DescribeConfigsRequest,
-          kafka::AlterConfigsRequest, kafka::IncrementalAlterConfigsRequest,
-          kafka::DescribeClusterRequest, kafka::DescribeTopicPartitionsRequest,
-          kafka::DescribeProducersRequest, kafka::DescribeTransactionsRequest,
-          kafka::ListTransactionsRequest, kafka::AlterUserScramCredentialsRequest,
-          kafka::ShareFetchRequest, kafka::ShareAcknowledgeRequest,
-          kafka::CreateDelegationTokenRequest, kafka::DescribeDelegationTokenRequest>;
+concept CheckedByHandler = OneOf<
+    Request, kafka::ProduceRequest, kafka::ListOffsetsRequest, kafka::MetadataRequest,
+    kafka::OffsetFetchRequest, kafka::FindCoordinatorRequest, kafka::DescribeGroupsRequest,
+    kafka::ConsumerGroupHeartbeatRequest, kafka::ConsumerGroupDescribeRequest,
+    kafka::ListGroupsRequest, kafka::ShareGroupHeartbeatRequest, kafka::ShareGroupDescribeRequest,
+    kafka::DescribeShareGroupOffsetsRequest, kafka::AlterShareGroupOffsetsRequest,
+    kafka::DeleteShareGroupOffsetsRequest, kafka::DeleteGroupsRequest, kafka::CreateTopicsRequest,
+    kafka::CreatePartitionsRequest, kafka::DeleteTopicsRequest, kafka::DeleteRecordsRequest,
+    kafka::OffsetForLeaderEpochRequest, kafka::DescribeConfigsRequest, kafka::AlterConfigsRequest,
+    kafka::IncrementalAlterConfigsRequest, kafka::DescribeClusterRequest,
+    kafka::DescribeTopicPartitionsRequest, kafka::DescribeProducersRequest,
+    kafka::DescribeTransactionsRequest, kafka::ListTransactionsRequest,
+    kafka::AlterUserScramCredentialsRequest, kafka::ShareFetchRequest,
+    kafka::ShareAcknowledgeRequest, kafka::CreateDelegationTokenRequest,
+    kafka::DescribeDelegationTokenRequest, kafka::DescribeEventsRequest>;
 
 // No ACL is needed for them. Only the owner and the renewers of a token can renew it or let it expire.
 template <class Request>

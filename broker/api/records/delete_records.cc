@@ -4,6 +4,7 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
+#include "broker/events/event.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::api {
@@ -11,6 +12,9 @@ namespace {
 
 using kafka::DeleteRecordsRequest;
 using kafka::ErrorCode;
+
+constexpr events::Kind kRecordsDeleted{"records_deleted", "log", LogLevel::info,
+                                       events::Weight::audit};
 
 // The replicas are polled, because the wait also ends on events that no partition reports, such
 // as the death of a broker that was not in the ISR.
@@ -86,9 +90,17 @@ class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
         if (offset == -1) {
             offset = led.partition->high_watermark();
         }
-        return offset >= 0 && led.partition->delete_records_before(offset)
-                   ? ErrorCode::none
-                   : ErrorCode::offset_out_of_range;
+        const std::int64_t start = led.partition->log().log_start_offset();
+        if (offset < 0 || !led.partition->delete_records_before(offset)) {
+            return ErrorCode::offset_out_of_range;
+        }
+        if (offset > start) {
+            x_services.events.emit({kRecordsDeleted, events::of_partition(led.partition->id()),
+                                    "records are deleted",
+                                    fmt::format("offsets {} to {}", start, offset - 1),
+                                    "a client has sent DeleteRecords", x_call.asker()});
+        }
+        return ErrorCode::none;
     }
 
     // Writes the present state of a partition into the response. Returns true if that is final.

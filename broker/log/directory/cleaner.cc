@@ -5,12 +5,16 @@
 #include <set>
 #include <utility>
 
+#include "broker/events/event.h"
 #include "broker/log/partition/compaction.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kLogCompacted{"log_compacted", "cleaner", LogLevel::info,
+                                     events::Weight::audit};
 
 constexpr Duration kFullDiskPause = 600s;
 constexpr std::uint64_t kPieceBytesMin = 4096;
@@ -230,11 +234,12 @@ void Cleaner::State::ended(const Candidate& done, runtime::DiskLane lane,
     free_lanes[done.directory->path()].push_back(lane);
     if (report) {
         figures.last = *report;
-        log_info("cleaner",
-                 "compacted {} from offset {} to {}: {:.1f} MB became {:.1f} MB in {} ms",
-                 done.partition.to_string(), done.plan.first_dirty, done.plan.end,
-                 megabytes(report->bytes_read), megabytes(report->bytes_written),
-                 to_millis(report->took));
+        done.directory->sink().emit(
+            {kLogCompacted, events::of_partition(done.partition), "the log is compacted",
+             fmt::format("from offset {} to {}: {:.1f} MB became {:.1f} MB in {} ms",
+                         done.plan.first_dirty, done.plan.end, megabytes(report->bytes_read),
+                         megabytes(report->bytes_written), to_millis(report->took)),
+             "cleanup.policy includes compact"});
         done.directory->save_compaction();
         runtime.loop.post([weak = self] {
             if (const auto alive = weak.lock()) {

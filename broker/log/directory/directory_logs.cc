@@ -1,12 +1,17 @@
 #include "broker/log/directory/directory_logs.h"
 
+#include "broker/events/event.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_parts.h"
-#include "lib/base/log.h"
 
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kReplicaDeleted{"replica_deleted", "log", LogLevel::info,
+                                       events::Weight::audit};
+constexpr events::Kind kReplicaSetAside{"replica_set_aside", "log", LogLevel::warning,
+                                        events::Weight::loss};
 
 // A directory of that name that was not loaded has been put here since the start. Its records are
 // kept under the stray name. Returns whether that has happened.
@@ -105,10 +110,11 @@ Result<PartitionLog*> DirectoryLogs::create(Kind kind, const TopicPartition& par
         }
         x_uncreated.erase(partition);
         if (*was_taken) {
-            log_warning("log",
-                        "{} was put there while the broker ran, and is set aside as {}; copy logs "
-                        "only into a broker that is stopped",
-                        folder, stray);
+            x_home.options().events.emit(
+                {kReplicaSetAside, events::of_partition(partition),
+                 fmt::format("{} was put there while the broker ran, and is set aside as {}; "
+                             "copy logs only into a broker that is stopped",
+                             folder, stray)});
             x_home.space().add_stray(stray);
         }
     });
@@ -129,11 +135,19 @@ Status DirectoryLogs::remove(Kind kind, const TopicPartition& partition,
     log->parts().life().discard();
     TRY(log->parts().rename_directory(path));
     if (stray_reason) {
-        log_warning("log",
-                    "{}: {}; its log (offsets {} to {}) is set aside as {}. Remove that directory "
-                    "when its records are not needed",
-                    partition.to_string(), *stray_reason, log->log_start_offset(),
-                    log->log_end_offset(), path);
+        x_home.options().events.emit(
+            {kReplicaSetAside, events::of_partition(partition),
+             "the replica is taken out of service",
+             fmt::format("its log (offsets {} to {}) is set aside as {}. Remove that "
+                         "directory when its records are not needed",
+                         log->log_start_offset(), log->log_end_offset(), path),
+             *stray_reason});
+    } else if (kind == Kind::current && log->log_end_offset() > log->log_start_offset()) {
+        x_home.options().events.emit(
+            {kReplicaDeleted, events::of_partition(partition),
+             "the replica on this broker is deleted",
+             fmt::format("offsets {} to {}", log->log_start_offset(), log->log_end_offset() - 1),
+             "the controller has deleted the topic or moved the replica"});
     }
     if (kind == Kind::future) {  // one that outlived its current log in a crash would be promoted
         x_leaving_futures.insert(partition);

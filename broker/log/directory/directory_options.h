@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "broker/events/event.h"
 #include "broker/journal/options.h"
 #include "broker/log/format/scrub_options.h"
 #include "broker/log/partition/partition_log.h"
@@ -42,6 +43,7 @@ struct LogDirectoryOptions {
     std::function<void(const Error&)> on_offline;
     // Told during open, at first and then in some hundred steps, by one thread at a time: how many are loaded, and how many there are.
     std::function<void(std::size_t done, std::size_t all)> on_progress;
+    events::Sink events = {};
 };
 
 }  // namespace millrace::broker::log

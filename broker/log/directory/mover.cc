@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/events/event.h"
 #include "broker/log/directory/log_move.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
@@ -10,6 +11,8 @@
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kReplicaMoved{"replica_moved", "log"};
 
 constexpr std::int64_t kPieceBytesMax = 1 << 20;
 constexpr std::int64_t kPiecesPerSecond = 10;  // under a throttle
@@ -114,8 +117,9 @@ void Mover::State::step(Moves::iterator move) {
     if (!has_moved) {
         abandon(move, has_moved.error());
     } else if (*has_moved) {
-        log_info("log", "{} has moved to {}", move->first.to_string(),
-                 move->second.destination().path());
+        move->second.destination().sink().emit(
+            {kReplicaMoved, events::of_partition(move->first),
+             "the replica has moved to " + move->second.destination().path()});
         moves.erase(move);
     } else if (move->second.is_finishing()) {
         finishing = move->first;

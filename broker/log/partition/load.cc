@@ -1,5 +1,6 @@
 #include "broker/log/partition/load.h"
 
+#include "broker/events/event.h"
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/index_repair.h"
@@ -15,6 +16,9 @@
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kLogSetAside{"log_set_aside", "log", LogLevel::warning,
+                                    events::Weight::loss};
 
 constexpr std::uint64_t kSmallFileBytesMax = 16 << 20;
 constexpr std::uint64_t kEmptySnapshotBytes = 10;  // version, checksum, count
@@ -97,8 +101,9 @@ Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
         if (has_records(log)) {
             const std::string stray =
                 TRY(set_records_aside(log, random, segments.begin(), 0, segments.end()));
-            log_warning("log", "{}: its records are set aside in {}", log.partition().to_string(),
-                        stray);
+            log.context().events.emit_at_once({kLogSetAside, events::of_partition(log.partition()),
+                                               "its records are set aside in " + stray, "",
+                                               "the log ends below its start"});
         }
         TRY(restart_log_at(log, start));
     }

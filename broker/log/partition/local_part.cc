@@ -2,14 +2,16 @@
 
 #include <algorithm>
 
+#include "broker/events/event.h"
 #include "broker/log/files/file_writer.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/log_retention.h"
-#include "lib/base/log.h"
 
 namespace millrace::broker::log {
 namespace {
+
+constexpr events::Kind kLocalRetention{"local_retention", "log"};
 
 bool may_change_segments(const LogParts& log) {
     return log.life().is_working() && !log.claims().is_rewriting() && !log.life().is_paused() &&
@@ -126,9 +128,10 @@ Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
         return false;
     }
     const std::int64_t first = kept->first;
-    log_info("log",
-             "{}: the segments below offset {} are deleted from this disk; the bucket has them",
-             log.partition().to_string(), first);
+    parts.context().events.emit({kLocalRetention, events::of_partition(log.partition()),
+                                 "segments are deleted from this disk; the bucket has them",
+                                 fmt::format("below offset {}", first),
+                                 "they exceed the local retention"});
     const Status dropped = [&]() -> Status {
         TRY(parts.tier().write_mark({segments.start_offset(), first}));
         return drop_segments_below(parts, first);

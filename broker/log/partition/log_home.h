@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/events/event.h"
 #include "broker/log/files/disk_threads.h"
 #include "broker/log/files/shared_owner.h"
 #include "broker/log/format/log_config.h"
@@ -48,6 +49,7 @@ struct LogContext {
     // A follower that nobody reads bypasses the page cache with writes of this size. 0 means never.
     std::size_t direct_write_bytes = 0;
     bool has_stale_checkpoints = false;  // they may still describe an earlier log of this name
+    events::Sink events = {};
 };
 
 class LogHome : public SharedOwner {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/events/event.h"
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/epoch_check.h"
 #include "broker/log/format/file_names.h"
@@ -14,6 +15,9 @@
 namespace millrace::broker::log {
 
 namespace {
+
+constexpr events::Kind kDamageSetAside{"damage_set_aside", "log", LogLevel::warning,
+                                       events::Weight::loss};
 
 constexpr std::size_t kRecoveryWindowBytes = 1 << 20;
 // For headers alone. Small batches share a read; of large ones most is never read.
@@ -299,9 +303,13 @@ class Recovery {
         } else {
             const std::string stray =
                 TRY(set_records_aside(x_log, x_random, at, fault.position, last));
-            log_warning("log", "{}: at position {} {}; what follows offset {} is set aside in {}",
-                        segment.path(kLogSuffix), fault.position, fault.reason,
-                        scan.next_offset - 1, stray);
+            x_log.context().events.emit_at_once(
+                {kDamageSetAside, events::of_partition(x_log.partition()),
+                 fmt::format("what follows offset {} is set aside in {}", scan.next_offset - 1,
+                             stray),
+                 fmt::format("{}: at position {} {}", segment.path(kLogSuffix), fault.position,
+                             fault.reason),
+                 "the segment is damaged"});
         }
         return segment.truncate(fault.position, scan.next_offset);
     }
