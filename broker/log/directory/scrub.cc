@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/base/limited_log.h"
 #include "lib/runtime/page_advice.h"
@@ -18,6 +19,8 @@ constexpr Duration kScrubTickMax = 600s;
 constexpr std::int64_t kScrubIdleMillis = 3'600'000;
 // Fetches rely on recent records being cached, so their pages stay.
 constexpr std::int64_t kScrubRecentMillis = 60'000;
+constexpr Duration kListingPassPause = 30s;
+constexpr Duration kListingPausePerSegment = 5ms;
 
 struct ScrubRead {
     std::int64_t offset = 0;
@@ -65,6 +68,19 @@ Status scrub_range(LogView& view, ScrubRead& read) {
     return {};
 }
 
+// A file may be between two names, so only the attempt to open it decides.
+Status check_unlisted_files(LogView& view) {
+    const auto entries = view.source().files.list(view.source().directory);
+    for (const auto& [base_offset, segment] : view.segments()) {
+        const std::string name = segment_file_name(base_offset, kLogSuffix);
+        if (!entries ||
+            !std::ranges::binary_search(*entries, name, {}, &runtime::DirectoryEntry::name)) {
+            (void)segment->check_file();
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
 void Scrub::start() {
@@ -82,6 +98,22 @@ void Scrub::start() {
         x_progress = *stored;
         step_after(scrub_tick(options()));
     }));
+    x_home.later(kListingPassPause, [this] { list_log_after({}); });
+}
+
+void Scrub::list_log_after(const TopicPartition& previous) {
+    const auto& logs = x_logs.of(DirectoryLogs::Kind::current);
+    for (auto at = logs.upper_bound(previous); at != logs.end(); ++at) {
+        if (const auto count = std::ssize(at->second->parts().segments().all()); count > 1) {
+            const auto next = [this, listed = at->first] { list_log_after(listed); };
+            at->second->look_up({.is_large = true}, check_unlisted_files,
+                                x_life.guard([this, count, next](const Status&) {
+                                    x_home.later(kListingPausePerSegment * count, next);
+                                }));
+            return;
+        }
+    }
+    x_home.later(kListingPassPause, [this] { list_log_after({}); });
 }
 
 std::int64_t Scrub::now_millis() const {

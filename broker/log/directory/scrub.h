@@ -30,6 +30,8 @@ class Scrub {
     const ScrubOptions& options() const { return x_home.options().scrub; }
     std::int64_t now_millis() const;
     void step_after(Duration pause);
+    // Finds removed segments long before a pass reads them, while other replicas still have them.
+    void list_log_after(const TopicPartition& previous);
     void step();
     PartitionLog* next_log();
     void read(PartitionLog& log);

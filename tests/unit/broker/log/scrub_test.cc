@@ -47,6 +47,15 @@ TEST_CASE("the scrub finds damage in every closed segment within the interval") 
     REQUIRE_FALSE(disk.scrub().is_overdue());
 }
 
+TEST_CASE("the scrub finds a removed segment long before it reads the log") {
+    Scrubbed disk(100'000'000);
+    disk.pass(35);
+    REQUIRE(disk.files.remove(file_of(10)));
+    disk.pass(35);
+    REQUIRE(disk.segments_read() == 0);
+    REQUIRE(disk.log().damage().size() == 1);
+}
+
 TEST_CASE("the scrub continues its pass after a restart") {
     Scrubbed disk(100'000);
     disk.pass(25);
