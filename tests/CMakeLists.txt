@@ -45,7 +45,7 @@ millrace_unit_test(lib_tls FOLDERS lib/tls LINK tests_support OpenSSL::SSL CHECK
 millrace_unit_test(lib_sasl FOLDERS lib/sasl LINK tests_support OpenSSL::Crypto)
 millrace_unit_test(lib_object_store FOLDERS lib/object_store LINK sim_bucket tests_support)
 millrace_unit_test(lib_zk FOLDERS lib/zk LINK lib_zk_samples tests_support)
-millrace_unit_test(lib_kafka FOLDERS lib/kafka lib/java LINK lib_kafka_samples tests_support lib_kafka_client)
+millrace_unit_test(lib_kafka FOLDERS lib/kafka lib/java LINK lib_kafka_samples tests_support lib_kafka_client lib_kafka_admin)
 millrace_unit_test(lib_rebalance FOLDERS lib/rebalance)
 
 millrace_unit_test(coordinator_tree FOLDERS coordinator/tree)
