@@ -15,7 +15,6 @@ namespace {
 
 constexpr std::string_view kTopic = "demo";
 constexpr std::string_view kPatience = "20000";  // ms without a message
-constexpr std::int64_t kLatest = -1;             // ListOffsets: the end of the log
 
 using Offsets = std::map<std::int32_t, std::int64_t>;  // by partition
 
@@ -30,39 +29,15 @@ std::vector<std::string> sorted_lines(std::string_view text) {
     return lines;
 }
 
-Result<std::int64_t> end_offset(EventRunner& runner, kafka::ClusterClient& cluster,
-                                std::int32_t partition) {
-    kafka::ListOffsetsRequest request;
-    request.replica_id = -1;
-    auto& topic = request.topics.emplace_back();
-    topic.name = kTopic;
-    auto& item = topic.partitions.emplace_back();
-    item.partition_index = partition;
-    item.timestamp = kLatest;
-    kafka::ClusterClient::Plan<kafka::ListOffsetsRequest> plan;
-    plan.versions.least = 1;
-    const kafka::TopicPartition of{std::string(kTopic), kafka::PartitionId(partition)};
-    const auto response = TRY(runner.await<Result<kafka::ListOffsetsResponse>>([&](auto then) {
-        cluster.call<kafka::ListOffsetsRequest>(kafka::LeaderOf{of}, std::move(request),
-                                                std::move(then), std::move(plan));
-    }));
-    if (response.topics.empty() || response.topics.front().partitions.empty()) {
-        return fail(Errc::malformed, "the ListOffsets response is empty");
-    }
-    const auto& found = response.topics.front().partitions.front();
-    if (found.error_code != 0) {
-        return fail(Errc::io_error, error_text(found.error_code, std::nullopt));
-    }
-    return found.offset;
-}
-
 Result<Offsets> end_offsets(EventRunner& runner, kafka::ClusterClient& cluster) {
     Offsets offsets;
     const auto metadata = TRY(fetch_metadata(runner, cluster, {std::string(kTopic)}));
     for (const auto& topic : metadata.topics) {
         for (const auto& partition : topic.partitions) {
-            offsets[partition.partition_index] =
-                TRY(end_offset(runner, cluster, partition.partition_index));
+            const kafka::PartitionId id(partition.partition_index);
+            auto end =
+                await_call(runner, cluster, admin::list_offset({std::string(kTopic), id}, {}));
+            offsets[id.value()] = TRY(admin::only(std::move(end))).offset;
         }
     }
     if (offsets.empty()) {

@@ -65,14 +65,19 @@ std::unexpected<Error> invalid(std::string_view message) {
     return fail(Errc::invalid_argument, std::string(message));
 }
 
-Status check_code(std::int16_t code, const std::optional<std::string>& message) {
-    return code == 0 ? Status{} : invalid(error_text(code, message));
+std::unexpected<Error> as_exception(const Error& error) {
+    const kafka::ErrorCode code = admin::refusal_of(error);
+    return code == kafka::ErrorCode::none ? fail(error)
+                                          : invalid("{}: {}", java_exception(code), error.message);
 }
 
-Status check_exception(std::int16_t code, const std::optional<std::string>& message) {
-    const std::string text = message.value_or(error_text(code, std::nullopt));
-    return code == 0 ? Status{}
-                     : invalid("{}: {}", java_exception(kafka::error_from_wire(code)), text);
+Status check_exception(std::int16_t code) {
+    return code == 0 ? Status{} : as_exception(check_code(code).error());
+}
+
+std::unexpected<Error> without_details(const Error& error) {
+    const kafka::ErrorCode code = admin::refusal_of(error);
+    return code == kafka::ErrorCode::none ? fail(error) : invalid(kafka::message_of(code));
 }
 
 }  // namespace millrace::cli

@@ -52,24 +52,11 @@ std::unexpected<Error> invalid(fmt::format_string<Args...> format, Args&&... arg
     return invalid(fmt::vformat(format, fmt::make_format_args(args...)));
 }
 
-// Turns the error code of a response into an invalid_argument error, unless it is 0.
-Status check_code(std::int16_t code, const std::optional<std::string>& message = std::nullopt);
-Status check_rows(const auto& rows) {
-    for (const auto& row : rows) {
-        TRY(check_code(row.error_code, row.error_message));
-    }
-    return {};
-}
-
-// Like check_code, with the name of the Java exception before the message.
-Status check_exception(std::int16_t code, const std::optional<std::string>& message = std::nullopt);
-
-// A broker that is no longer the controller says so in each row of its response, not at the top.
-template <auto Rows, class Response>
-kafka::ErrorCode controller_moved(const Response& response) {
-    constexpr auto kMoved = kafka::ErrorCode::not_controller;
-    const auto& rows = response.*Rows;
-    return !rows.empty() && kafka::top_error(rows[0]) == kMoved ? kMoved : kafka::ErrorCode::none;
-}
+using admin::check_code;
+// These put the name of the Java exception before the message of a refusal.
+std::unexpected<Error> as_exception(const Error& error);
+Status check_exception(std::int16_t code);
+// Replaces the broker's message in a refusal with the sentence that belongs to its code.
+std::unexpected<Error> without_details(const Error& error);
 
 }  // namespace millrace::cli

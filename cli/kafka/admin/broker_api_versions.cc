@@ -9,10 +9,10 @@
 #include <ranges>
 
 #include "cli/kafka/admin/admin_tool.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/api_key.h"
 #include "lib/kafka/api_table.h"
 #include "lib/kafka/handshake.h"
-#include "lib/runtime/version.h"
 
 namespace millrace::cli {
 namespace {
@@ -101,18 +101,12 @@ Status print_api_versions(AdminSession& session, ToolRelease release) {
     TRY(session.brokers());
     const auto metadata = TRY(session.metadata());
     for (const auto& broker : metadata.brokers) {
-        // Brokers of Java refuse a client without a name.
-        const auto versions = session.ask(
-            kafka::BrokerId(broker.node_id),
-            kafka::ApiVersionsRequest{.client_software_name = "millrace",
-                                      .client_software_version = std::string(runtime::version())});
+        const auto versions = session.ask(admin::api_versions(kafka::BrokerId(broker.node_id)));
         fmt::print("{}:{} (id: {} rack: {}{}) -> ", broker.host, broker.port, broker.node_id,
                    broker.rack.value_or("null"),
                    release == ToolRelease::kafka_4 ? " isFenced: false" : "");
         if (!versions) {
             fmt::print("ERROR: {}\n", versions.error().message);
-        } else if (versions->error_code != 0) {
-            fmt::print("ERROR: {}\n", error_text(versions->error_code, std::nullopt));
         } else {
             fmt::print("(\n{}\n)\n", api_lines(*versions, release));
         }

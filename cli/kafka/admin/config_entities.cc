@@ -87,25 +87,16 @@ Status check(const std::vector<ConfigEntity>& entities) {
 
 }  // namespace
 
-std::int8_t resource_type(const ConfigEntity& entity) {
-    constexpr std::int8_t kBrokerResource = 4;
-    constexpr std::int8_t kLoggerResource = 8;
-    return entity.type == "topics"    ? kTopicResource
-           : entity.type == "groups"  ? kGroupResource
-           : entity.type == "brokers" ? kBrokerResource
-                                      : kLoggerResource;
+admin::ConfigOwner owner_of(const ConfigEntity& entity) {
+    return {entity.type == "topics"    ? admin::ConfigType::topic
+            : entity.type == "groups"  ? admin::ConfigType::group
+            : entity.type == "brokers" ? admin::ConfigType::broker
+                                       : admin::ConfigType::broker_logger,
+            entity.name.value_or("")};
 }
 
-kafka::Target target_of(const ConfigEntity& entity) {
-    const auto id = java::parse_int32(entity.name.value_or(""));
-    return !entity.type.starts_with("broker") || !id ? kafka::Target(kafka::AnyBroker{})
-                                                     : kafka::Target(kafka::BrokerId(*id));
-}
-
-Status alter_configs(AdminSession& session, const ConfigEntity& entity, ConfigEdits edits) {
-    kafka::IncrementalAlterConfigsRequest request;
-    request.resources.push_back({resource_type(entity), *entity.name, std::move(edits)});
-    return check_rows(TRY(session.ask(target_of(entity), std::move(request))).responses);
+Status alter_configs(AdminSession& session, const ConfigEntity& entity, admin::ConfigEdits edits) {
+    return admin::only(session.ask(admin::alter_configs({{owner_of(entity), std::move(edits)}})));
 }
 
 Result<std::vector<ConfigEntity>> config_entities(const Options& options,

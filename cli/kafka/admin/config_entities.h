@@ -8,15 +8,9 @@
 #include <vector>
 
 #include "cli/kafka/connection/admin_session.h"
+#include "lib/kafka/admin/cluster.h"
 
 namespace millrace::cli {
-
-// The resource types of topics and groups in DescribeConfigs and IncrementalAlterConfigs.
-constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kGroupResource = 32;
-// Operations of IncrementalAlterConfigs.
-constexpr std::int8_t kSetConfig = 0;
-constexpr std::int8_t kDeleteConfig = 1;
 
 // The quotas that users and clients can have.
 inline constexpr std::array<std::string_view, 4> kClientQuotas{
@@ -29,11 +23,9 @@ struct ConfigEntity {
     std::optional<std::string> name;
 };
 
-// These are for topics, groups, brokers and loggers. A broker answers for itself; any broker for the rest.
-std::int8_t resource_type(const ConfigEntity& entity);
-kafka::Target target_of(const ConfigEntity& entity);
-using ConfigEdits = std::vector<kafka::IncrementalAlterConfigsRequestResourceConfig>;
-Status alter_configs(AdminSession& session, const ConfigEntity& entity, ConfigEdits edits);
+// These are for topics, groups, brokers and loggers.
+admin::ConfigOwner owner_of(const ConfigEntity& entity);
+Status alter_configs(AdminSession& session, const ConfigEntity& entity, admin::ConfigEdits edits);
 
 // words: the command line, which tells in what order names and defaults were given. Errors: invalid_argument, in Kafka's words.
 Result<std::vector<ConfigEntity>> config_entities(const Options& options,

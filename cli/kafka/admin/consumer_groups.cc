@@ -256,29 +256,18 @@ Status reset(AdminSession& session, const Options& options) {
 Status delete_offsets(AdminSession& session, const Options& options) {
     const std::string group = options.text_or("group", "");
     const std::vector<std::string> topics = options.all("topic");
-    kafka::OffsetDeleteRequest request{.group_id = group};
-    for (const auto& partition : TRY(parse_topic_scope(session, topics))) {
-        if (request.topics.empty() || request.topics.back().name != partition.topic) {
-            request.topics.emplace_back().name = partition.topic;
-        }
-        request.topics.back().partitions.push_back({partition.partition.value()});
-    }
-    const auto response = TRY(session.ask(coordinator_of(group), std::move(request)));
-    if (kafka::top_error(response) == kafka::ErrorCode::group_id_not_found) {
+    const auto partitions = TRY(parse_topic_scope(session, topics));
+    const auto results = session.ask(admin::delete_offsets(group, partitions));
+    if (admin::refusal_of(results) == kafka::ErrorCode::group_id_not_found) {
         return invalid("'{}' does not exist.", group);
     }
-    TRY(check_code(response.error_code));
-    const bool failed = std::ranges::any_of(response.topics, [](const auto& topic) {
-        return std::ranges::any_of(topic.partitions,
-                                   [](const auto& row) { return row.error_code != 0; });
-    });
-    if (failed) {
+    if (!admin::check_all(TRY(results))) {
         fmt::print("\nError: Encounter some partition level error, see the follow-up details:\n");
     } else {
         fmt::print("Request succeed for deleting offsets with topic {} group {}\n",
                    fmt::join(topics, ", "), group);
     }
-    fmt::print("{}", deletion_table(response));
+    fmt::print("{}", deletion_table(*results));
     return {};
 }
 

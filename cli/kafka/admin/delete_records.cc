@@ -64,7 +64,7 @@ std::string outcome(const Result<kafka::DeleteRecordsResponse>& response) {
     }
     const auto& row = response->topics.front().partitions.front();
     return row.error_code == 0 ? fmt::format("low_watermark: {}", row.low_watermark)
-                               : "error: " + error_text(row.error_code, std::nullopt);
+                               : fmt::format("error: {}", message_of(kafka::top_error(row)));
 }
 
 Status delete_below(AdminSession& session, const Options& options) {

@@ -214,17 +214,14 @@ std::string reset_table(const GroupOffsets& groups) {
     return out;
 }
 
-std::string deletion_table(const kafka::OffsetDeleteResponse& response) {
+std::string deletion_table(const admin::Each<kafka::TopicPartition>& results) {
     constexpr std::string_view kForm = "{:<30} {:<15} {:<15}\n";
     std::string out = '\n' + fmt::format(kForm, "TOPIC", "PARTITION", "STATUS");
-    for (const auto& topic : response.topics) {
-        for (const auto& row : topic.partitions) {
-            const auto code = kafka::error_from_wire(row.error_code);
-            out += fmt::format(kForm, topic.name, row.partition_index,
-                               code == kafka::ErrorCode::none
-                                   ? "Successful"
-                                   : fmt::format("Error: :{}", exception_text(code)));
-        }
+    for (const auto& [at, deleted] : results) {
+        out += fmt::format(
+            kForm, at.topic, at.partition.value(),
+            deleted ? "Successful"
+                    : fmt::format("Error: :{}", exception_text(admin::refusal_of(deleted))));
     }
     return out;
 }

@@ -48,7 +48,7 @@ std::string state_table(const GroupView& group, const std::string& coordinator, 
 std::string share_member_table(const GroupView& group, bool verbose);
 std::string share_state_table(const GroupView& group, const std::string& coordinator, bool verbose);
 std::string reset_table(const GroupOffsets& groups);
-std::string deletion_table(const kafka::OffsetDeleteResponse& response);
+std::string deletion_table(const admin::Each<kafka::TopicPartition>& results);
 
 // The error as Java shows the exception that stands for it.
 std::string exception_text(kafka::ErrorCode code);

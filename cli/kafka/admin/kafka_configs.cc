@@ -17,6 +17,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
+#include "lib/kafka/admin/users.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/hashing.h"
 
@@ -85,34 +86,26 @@ constexpr std::array<std::string_view, 9> kSources{"UNKNOWN",
                                                    "DYNAMIC_CLIENT_METRICS_CONFIG",
                                                    "DYNAMIC_GROUP_CONFIG"};
 
-using Configs = std::vector<kafka::DescribeConfigsResponseResourceConfig>;
+using Configs = std::vector<admin::ConfigEntry>;
 
 // Sorted by name: those that were set for the entity, or all.
 Result<Configs> configs_of(AdminSession& session, const ConfigEntity& entity, bool all) {
     TRY(session.brokers());
-    kafka::DescribeConfigsRequest request{.include_synonyms = true};
-    request.resources.push_back({.resource_type = resource_type(entity),
-                                 .resource_name = entity.name.value_or(""),
-                                 .configuration_keys = std::nullopt});
-    auto response = TRY(session.ask_since(1, target_of(entity), std::move(request)));
-    if (response.results.empty()) {
-        return fail(Errc::malformed, "the broker's response contains no entity");
-    }
-    auto& result = response.results.front();
-    TRY(check_code(result.error_code, result.error_message));
+    Configs configs =
+        TRY(admin::only(session.ask(admin::describe_configs({{owner_of(entity)}}, true))));
     if (!all && entity.type != "broker-loggers") {
         const std::int8_t source = entity.type == "topics"   ? 1
                                    : entity.type == "groups" ? 8
                                    : entity.name == ""       ? 3
                                                              : 2;
-        std::erase_if(result.configs,
+        std::erase_if(configs,
                       [source](const auto& config) { return config.config_source != source; });
     }
-    std::ranges::sort(result.configs, {}, &kafka::DescribeConfigsResponseResourceConfig::name);
-    return std::move(result.configs);
+    std::ranges::sort(configs, {}, &admin::ConfigEntry::name);
+    return configs;
 }
 
-std::string config_line(const kafka::DescribeConfigsResponseResourceConfig& config) {
+std::string config_line(const admin::ConfigEntry& config) {
     std::vector<std::string> synonyms;
     for (const auto& synonym : config.synonyms) {
         const auto source = static_cast<std::size_t>(synonym.source);
@@ -135,8 +128,9 @@ Result<KnownGroups> known_groups(AdminSession& session) {
     for (const GroupListing& group : TRY(list_groups(session))) {
         known.names.insert(group.group);
     }
-    const auto listed = session.ask_since(1, kafka::AnyBroker{},
-                                          kafka::ListConfigResourcesRequest{{kGroupResource}});
+    const auto listed = session.ask_since(
+        1, kafka::AnyBroker{},
+        kafka::ListConfigResourcesRequest{{std::to_underlying(admin::ConfigType::group)}});
     known.is_complete = listed && listed->error_code == 0;
     if (known.is_complete) {
         for (const auto& resource : listed->config_resources) {
@@ -194,18 +188,10 @@ std::string quota_type(std::string_view entity_type) {
     return entity_type == "users" ? "user" : entity_type == "clients" ? "client-id" : "ip";
 }
 
-Result<kafka::DescribeClientQuotasResponse> quotas_of(AdminSession& session,
-                                                      const std::vector<ConfigEntity>& entities) {
-    kafka::DescribeClientQuotasRequest request{.strict = true};
-    for (const ConfigEntity& entity : entities) {
-        const bool named = entity.name && !entity.name->empty();
-        const std::int8_t match_type = named ? 0 : entity.name ? 1 : 2;
-        request.components.push_back(
-            {quota_type(entity.type), match_type, named ? entity.name : std::nullopt});
-    }
-    auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    TRY(check_code(response.error_code, response.error_message));
-    return response;
+std::vector<admin::QuotaPart> quota_parts(const std::vector<ConfigEntity>& entities) {
+    return to_vector<admin::QuotaPart>(entities, [](const ConfigEntity& entity) {
+        return admin::QuotaPart{quota_type(entity.type), entity.name};
+    });
 }
 
 // Java's tool prints the quotas of an entity in the order of a HashMap; this is the bucket of a key among so many.
@@ -215,11 +201,10 @@ std::uint32_t hash_bucket(std::string_view key, std::size_t keys) {
 }
 
 Status describe_quotas(AdminSession& session, const std::vector<ConfigEntity>& entities) {
-    const auto response = TRY(quotas_of(session, entities));
     constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kNames{
         {{"user", "user-principal"}, {"client-id", "client-id"}, {"ip", "ip"}}};
     for (const auto& entry :
-         response.entries.value_or(std::vector<kafka::DescribeClientQuotasResponseEntry>())) {
+         TRY(session.ask(admin::describe_quotas(quota_parts(entities), true)))) {
         std::vector<std::string> whom;
         for (const auto& [type, shown] : kNames) {
             for (const auto& entity : entry.entity) {
@@ -287,12 +272,12 @@ Status alter_resource(AdminSession& session, const ConfigEntity& entity,
                 ? check_present(keys_of(changes), present, "broker logger")
                 : check_present(changes.deleted, present, "config"));
     }
-    ConfigEdits edits;
+    admin::ConfigEdits edits;
     for (const auto& [name, value] : changes.added) {
-        edits.push_back({name, kSetConfig, value});
+        edits.push_back({name, value});
     }
     for (const std::string& name : changes.deleted) {
-        edits.push_back({name, kDeleteConfig, ""});
+        edits.push_back({name, std::nullopt});
     }
     return alter_configs(session, entity, std::move(edits));
 }
@@ -328,30 +313,25 @@ Status alter_quotas(AdminSession& session, const std::vector<ConfigEntity>& enti
     TRY(check_quota_keys(entities, keys_of({.added = changes.added}), true));
     TRY(check_quota_keys(entities, changes.deleted, false));
     std::vector<std::string> present;
-    const auto quotas = TRY(quotas_of(session, entities));
-    if (quotas.entries && !quotas.entries->empty()) {
-        for (const auto& value : quotas.entries->front().values) {
+    const auto quotas = TRY(session.ask(admin::describe_quotas(quota_parts(entities), true)));
+    if (!quotas.empty()) {
+        for (const auto& value : quotas.front().values) {
             present.push_back(value.key);
         }
     }
     TRY(check_present(changes.deleted, present, "config"));
-    kafka::AlterClientQuotasRequest request;
-    auto& entry = request.entries.emplace_back();
-    for (const ConfigEntity& entity : entities) {
-        entry.entity.push_back({.entity_type = quota_type(entity.type),
-                                .entity_name = entity.name->empty() ? std::nullopt : entity.name});
-    }
+    admin::QuotaEdits edits;
     for (const auto& [name, value] : changes.added) {
         const auto number = java::parse_double(value);
         if (!number) {
             return invalid("Cannot parse quota configuration value for {}: {}", name, value);
         }
-        entry.ops.push_back({.key = name, .value = *number, .remove = false});
+        edits.emplace_back(name, number);
     }
     for (const std::string& name : changes.deleted) {
-        entry.ops.push_back({.key = name, .value = 0, .remove = true});
+        edits.emplace_back(name, std::nullopt);
     }
-    return check_rows(TRY(session.ask(kafka::AnyBroker{}, std::move(request))).entries);
+    return session.ask(admin::alter_quotas(quota_parts(entities), edits));
 }
 
 bool is_users_alone(const std::vector<ConfigEntity>& entities) {

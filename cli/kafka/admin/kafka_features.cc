@@ -7,10 +7,10 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/features.h"
 #include "lib/kafka/handshake.h"
-#include "lib/runtime/version.h"
 
 namespace millrace::cli {
 namespace {
@@ -104,12 +104,7 @@ Result<std::pair<std::string, std::int16_t>> parse_feature(const std::string& te
 
 Result<kafka::ApiVersionsResponse> ask_features(AdminSession& session,
                                                 const kafka::Target& broker) {
-    const kafka::ApiVersionsRequest request{
-        .client_software_name = "millrace",
-        .client_software_version = std::string(runtime::version())};
-    auto response = TRY(session.ask_since(kFirstWithFeatures, broker, request));
-    TRY(check_code(response.error_code));
-    return response;
+    return session.ask(admin::api_versions(broker).since(kFirstWithFeatures));
 }
 
 Result<bool> is_raised(AdminSession& session, std::string_view name) {
@@ -219,25 +214,6 @@ Status describe_features(AdminSession& session, const Options& options) {
     return {};
 }
 
-// Why the controller has not changed the feature; nothing if it has.
-std::optional<std::string> error_for(const Result<kafka::UpdateFeaturesResponse>& response,
-                                     const std::string& feature) {
-    if (!response) {
-        return response.error().message;
-    }
-    if (response->error_code != 0) {
-        return error_text(response->error_code, response->error_message);
-    }
-    for (const auto& result : response->results) {
-        if (result.feature == feature) {
-            return result.error_code == 0
-                       ? std::nullopt
-                       : std::optional(error_text(result.error_code, result.error_message));
-        }
-    }
-    return "The controller response did not contain a result for feature " + feature;
-}
-
 Status run_feature_action(AdminSession& session, const Options& options) {
     const std::string action = sole_operand(options);
     if (action == "describe") {
@@ -245,23 +221,23 @@ Status run_feature_action(AdminSession& session, const Options& options) {
     }
     const Levels levels = TRY(wanted_levels(session, options, action));
     const bool is_dry_run = options.has("dry-run");
-    kafka::UpdateFeaturesRequest request{.timeout_ms = kUpdateTimeoutMs,
-                                         .validate_only = is_dry_run};
+    std::vector<admin::FeatureUpdate> updates;
     for (const auto& [name, level] : levels) {
-        auto& row = request.feature_updates.emplace_back();
+        auto& row = updates.emplace_back();
         row.feature = name;
         row.max_version_level = level;
         row.upgrade_type = action == "upgrade"     ? kUpgrade
                            : options.has("unsafe") ? kUnsafeDowngrade
                                                    : kSafeDowngrade;
     }
-    const auto response = session.ask(kafka::TheController{}, std::move(request));
+    const auto response =
+        session.ask(admin::update_features(updates, kUpdateTimeoutMs, is_dry_run));
     std::size_t failures = 0;
     for (const auto& [name, level] : levels) {
         const std::string to = action == "disable" ? "" : fmt::format(" to {}", level);
-        if (const auto error = error_for(response, name)) {
+        if (const Status updated = admin::result_for(name, response); !updated) {
             fmt::print("{} not {} {}{}. {}\n", is_dry_run ? "Can" : "Could", action, name, to,
-                       *error);
+                       updated.error().message);
             ++failures;
         } else {
             fmt::print("{} {} {}d{}.\n", name, is_dry_run ? "can be" : "was", action, to);

@@ -10,7 +10,6 @@
 #include "cli/kafka/connection/zookeeper_brokers.h"
 #include "lib/base/collections.h"
 #include "lib/java/java_pattern.h"
-#include "lib/kafka/configs.h"
 
 namespace millrace::cli {
 namespace {
@@ -67,8 +66,7 @@ Result<std::vector<kafka::MetadataResponse::Topic>> matching_topics(TopicCommand
 }
 
 Status create_topic(TopicCommand& command) {
-    kafka::CreateTopicsRequest request{.timeout_ms = command.timeout_ms};
-    auto& topic = request.topics.emplace_back();
+    admin::NewTopic topic;
     topic.name = command.options.text_or("topic", "");
     topic.replication_factor = TRY(replication_factor_of(command.options)).value_or(-1);
     topic.num_partitions = TRY(partitions_of(command.options)).value_or(-1);
@@ -89,18 +87,13 @@ Status create_topic(TopicCommand& command) {
             "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore "
             "('_') could collide. To avoid issues it is best to use either, but not both.\n");
     }
-    const auto response = TRY(
-        command.session.ask(kafka::TheController{}, std::move(request),
-                            {.error_of = controller_moved<&kafka::CreateTopicsResponse::topics>}));
-    if (response.topics.empty()) {
-        return fail(Errc::malformed, "the controller's answer names no topic");
-    }
-    const auto& row = response.topics.front();
-    if (kafka::top_error(row) == ErrorCode::topic_already_exists &&
+    const auto created =
+        admin::only(command.session.ask(admin::create_topics({topic}, command.timeout_ms)));
+    if (admin::refusal_of(created) == ErrorCode::topic_already_exists &&
         command.options.has("if-not-exists")) {
         return {};
     }
-    TRY(check_code(row.error_code, row.error_message));
+    TRY(created);
     fmt::print("Created topic {}.\n", name);
     return {};
 }
@@ -122,17 +115,19 @@ struct TopicSettings {
 
 Result<std::map<std::string, TopicSettings>> fetch_settings(
     TopicCommand& command, const std::vector<kafka::MetadataResponse::Topic>& topics) {
-    kafka::DescribeConfigsRequest request;
-    for (const auto& topic : topics) {
-        request.resources.push_back({.resource_type = kTopicResource,
-                                     .resource_name = topic.name.value_or(""),
-                                     .configuration_keys = std::nullopt});
-    }
-    const auto response = TRY(command.session.ask_since(1, kafka::AnyBroker{}, std::move(request)));
+    const auto queries = to_vector<admin::ConfigQuery>(topics, [](const auto& topic) {
+        return admin::ConfigQuery{{.name = topic.name.value_or("")}};
+    });
     std::map<std::string, TopicSettings> settings;
-    for (const auto& resource : response.results) {
-        TopicSettings& of = settings[resource.resource_name];
-        for (const auto& config : resource.configs) {
+    for (const auto& [owner, configs] :
+         TRY(command.session.ask(admin::describe_configs(queries)))) {
+        if (!configs) {
+            fmt::print(stderr, "WARNING: The configs of {} are left out: {}\n", owner.name,
+                       configs.error().message);
+            continue;
+        }
+        TopicSettings& of = settings[owner.name];
+        for (const auto& config : *configs) {
             const std::string value = config.value.value_or("");
             if (command.by_zookeeper() ? config.config_source == kTopicSource
                                        : config.config_source != kDefaultSource) {
@@ -158,16 +153,17 @@ bool is_selected(const TopicCommand& command, const PartitionState& partition,
 }
 
 // Brokers before Kafka 2.4 do not tell.
-Result<Reassignments> moves_of(TopicCommand& command) {
+Result<admin::Reassignments> moves_of(TopicCommand& command) {
     if (command.by_zookeeper()) {
-        return Reassignments{};
+        return admin::Reassignments{};
     }
-    auto moves = command.session.reassignments();
-    return !moves && moves.error().code == Errc::unsupported ? Reassignments{} : std::move(moves);
+    auto moves = command.session.ask(admin::list_reassignments());
+    return !moves && moves.error().code == Errc::unsupported ? admin::Reassignments{}
+                                                             : std::move(moves);
 }
 
 TopicState state_of(const kafka::MetadataResponse::Topic& topic, const TopicSettings& settings,
-                    const Reassignments& moves) {
+                    const admin::Reassignments& moves) {
     TopicState state{
         .name = topic.name.value_or(""), .id = topic.topic_id, .configs = settings.differing};
     for (const auto& partition : topic.partitions) {
@@ -193,7 +189,7 @@ Status describe_topics(TopicCommand& command) {
         return {};
     }
     auto settings = TRY(fetch_settings(command, topics));
-    const Reassignments moves = TRY(moves_of(command));
+    const admin::Reassignments moves = TRY(moves_of(command));
     const Options& options = command.options;
     const bool partitions_only =
         options.has("under-replicated-partitions") || options.has("unavailable-partitions") ||
@@ -222,13 +218,13 @@ Status alter_settings(TopicCommand& command) {
             "WARNING: Altering topic configuration from this script has been deprecated and may be "
             "removed in future releases.\n         Going forward, please use kafka-configs.sh for "
             "this functionality\n");
-        ConfigEdits edits;
+        admin::ConfigEdits edits;
         for (const std::string& pair : command.options.all("config")) {
             auto [name, value] = TRY(parse_setting(pair));
-            edits.push_back({std::move(name), kSetConfig, std::move(value)});
+            edits.push_back({std::move(name), std::move(value)});
         }
         for (const std::string& name : command.options.all("delete-config")) {
-            edits.push_back({name, kDeleteConfig, ""});
+            edits.push_back({name, std::nullopt});
         }
         TRY(alter_configs(command.session, {"topics", topic.name.value_or("")}, std::move(edits)));
         fmt::print("Updated config for topic {}.\n", topic.name.value_or(""));
@@ -249,14 +245,14 @@ Status alter_topics(TopicCommand& command) {
             "WARNING: If partitions are increased for a topic that has a key, the partition logic "
             "or ordering of the messages will be affected\n");
     }
-    kafka::CreatePartitionsRequest request{.timeout_ms = command.timeout_ms};
+    std::vector<admin::MorePartitions> wanted;
     for (const auto& topic : TRY(matching_topics(command))) {
         if (command.by_zookeeper() && topic.is_internal) {
             return invalid(
                 fmt::format("The number of partitions for the internal topic {} cannot be changed.",
                             topic.name.value_or("")));
         }
-        auto& item = request.topics.emplace_back();
+        auto& item = wanted.emplace_back();
         item.name = topic.name.value_or("");
         item.count = count.value_or(0);
         item.assignments.reset();  // null: the controller chooses
@@ -269,13 +265,11 @@ Status alter_topics(TopicCommand& command) {
             }
         }
     }
-    if (request.topics.empty()) {
+    if (wanted.empty()) {
         return {};
     }
-    const auto response = TRY(command.session.ask(
-        kafka::TheController{}, std::move(request),
-        {.error_of = controller_moved<&kafka::CreatePartitionsResponse::results>}));
-    TRY(check_rows(response.results));
+    TRY(admin::check_all(
+        TRY(command.session.ask(admin::create_partitions(wanted, command.timeout_ms)))));
     if (command.by_zookeeper()) {
         fmt::print("Adding partitions succeeded!\n");
     }
@@ -283,7 +277,7 @@ Status alter_topics(TopicCommand& command) {
 }
 
 Status delete_topics(TopicCommand& command) {
-    kafka::DeleteTopicsRequest request{.timeout_ms = command.timeout_ms};
+    std::vector<std::string> names;
     for (const auto& topic : TRY(matching_topics(command))) {
         // Scripts for the old tool rely on this refusal when they delete by a pattern.
         if (command.by_zookeeper() && topic.is_internal) {
@@ -291,24 +285,19 @@ Status delete_topics(TopicCommand& command) {
                 "Topic {} is a kafka internal topic and is not allowed to be marked for deletion.",
                 topic.name.value_or("")));
         }
-        request.topic_names.push_back(topic.name.value_or(""));
+        names.push_back(topic.name.value_or(""));
     }
-    if (request.topic_names.empty()) {
+    if (names.empty()) {
         return {};
     }
-    // Version 6 names topics in another field, which old brokers do not have.
-    constexpr std::int16_t kLastWithNames = 5;
-    const auto response = TRY(command.session.ask(
-        kafka::TheController{}, std::move(request),
-        {.versions = {0, kLastWithNames},
-         .error_of = controller_moved<&kafka::DeleteTopicsResponse::responses>}));
-    for (const auto& topic : response.responses) {
-        TRY(check_code(topic.error_code, topic.error_message));
+    for (const auto& [name, deleted] :
+         TRY(command.session.ask(admin::delete_topics(names, command.timeout_ms)))) {
+        TRY(deleted);
         if (command.by_zookeeper()) {
             fmt::print(
                 "Topic {} is marked for deletion.\nNote: This will have no impact if "
                 "delete.topic.enable is not set to true.\n",
-                topic.name.value_or(""));
+                name);
         }
     }
     return {};

@@ -114,39 +114,22 @@ Result<std::optional<PartitionSet>> asked_partitions(const Options& options) {
     return std::nullopt;
 }
 
-// By their code in the protocol, spelled as in the output.
-constexpr std::array<std::string_view, 2> kElectionTypes{"PREFERRED", "UNCLEAN"};
-
-// The controller may have moved: it says so in each partition.
-ErrorCode election_error(const kafka::ElectLeadersResponse& response) {
-    for (const auto& topic : response.replica_election_results) {
-        for (const auto& row : topic.partition_result) {
-            if (kafka::error_from_wire(row.error_code) == ErrorCode::not_controller) {
-                return ErrorCode::not_controller;
-            }
-        }
-    }
-    return kafka::error_from_wire(response.error_code);
-}
-
 // Prints the results. It is an error if a partition did not get the leader that was asked for.
-Status report(const kafka::ElectLeadersResponse& response, std::string_view type) {
+Status report(const admin::Each<kafka::TopicPartition>& results, std::string_view type) {
     std::vector<std::string> elected;
     std::vector<std::string> valid;
     std::vector<std::string> failures;
-    for (const auto& topic : response.replica_election_results) {
-        for (const auto& row : topic.partition_result) {
-            const std::string name = fmt::format("{}-{}", topic.topic, row.partition_id);
-            const ErrorCode code = kafka::error_from_wire(row.error_code);
-            if (code == ErrorCode::none) {
-                elected.push_back(name);
-            } else if (code == ErrorCode::election_not_needed) {
-                valid.push_back(name);
-            } else {
-                failures.push_back(fmt::format(
-                    "Error completing leader election ({}) for partition: {}: {}: {}\n", type, name,
-                    java_exception(code), error_text(row.error_code, row.error_message)));
-            }
+    for (const auto& [at, result] : results) {
+        const std::string name = at.to_string();
+        const ErrorCode code = admin::refusal_of(result);
+        if (code == ErrorCode::none) {
+            elected.push_back(name);
+        } else if (code == ErrorCode::election_not_needed) {
+            valid.push_back(name);
+        } else {
+            failures.push_back(
+                fmt::format("Error completing leader election ({}) for partition: {}: {}: {}\n",
+                            type, name, java_exception(code), result.error().message));
         }
     }
     if (!elected.empty()) {
@@ -163,38 +146,22 @@ Status report(const kafka::ElectLeadersResponse& response, std::string_view type
 
 Status elect(AdminSession& session, const Options& options) {
     const std::string type = upper_case(options.text_or("election-type", ""));
-    const auto* const known = std::ranges::find(kElectionTypes, type);
-    if (known == kElectionTypes.end()) {
+    if (type != "PREFERRED" && type != "UNCLEAN") {
         return invalid("Cannot parse argument '{}' of option election-type", type);
     }
-    const std::optional<PartitionSet> partitions = TRY(asked_partitions(options));
-    kafka::ElectLeadersRequest request{.topic_partitions = std::nullopt,
-                                       .timeout_ms = kElectionMillis};
-    request.election_type = static_cast<std::int8_t>(known - kElectionTypes.begin());
-    if (partitions) {
-        auto& topics = request.topic_partitions.emplace();
-        for (const kafka::TopicPartition& at : *partitions) {
-            if (topics.empty() || topics.back().topic != at.topic) {
-                topics.push_back({at.topic, {}});
-            }
-            topics.back().partitions.push_back(at.partition.value());
-        }
+    const auto partitions = TRY(asked_partitions(options)).transform([](const PartitionSet& set) {
+        return to_vector<kafka::TopicPartition>(set);
+    });
+    const auto results =
+        session.ask(admin::elect_leaders(partitions, kElectionMillis, type == "UNCLEAN"));
+    if (!results && results.error().code == Errc::timed_out) {
+        fmt::print("Timeout waiting for election results\n");
     }
-    AdminSession::Plan<kafka::ElectLeadersRequest> plan;
-    plan.versions.least = 1;
-    plan.error_of = election_error;
-    const auto response = session.ask(kafka::TheController{}, std::move(request), std::move(plan));
-    if (!response) {
-        if (response.error().code == Errc::timed_out) {
-            fmt::print("Timeout waiting for election results\n");
-        }
-        return fail(response.error());
-    }
-    if (kafka::top_error(*response) == kafka::ErrorCode::cluster_authorization_failed) {
+    if (admin::refusal_of(results) == ErrorCode::cluster_authorization_failed) {
         fmt::print("Not authorized to perform leader election\n");
         return invalid("Not authorized to perform leader election");
     }
-    return report(*response, type);
+    return report(TRY(results), type);
 }
 
 OpenedSession open_for_election(const Options& options) {

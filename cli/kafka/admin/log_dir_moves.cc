@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/kafka/admin/admin_tool.h"
+#include "lib/base/collections.h"
 
 namespace millrace::cli {
 namespace {
@@ -12,53 +13,34 @@ using kafka::ErrorCode;
 
 constexpr Duration kAgain = 100ms;
 
-// The replicas of each broker.
-std::map<std::int32_t, ReplicaDirectories> by_broker(const ReplicaDirectories& wanted) {
-    std::map<std::int32_t, ReplicaDirectories> brokers;
+// The directory of each partition, by broker.
+auto by_broker(const ReplicaDirectories& wanted) {
+    std::map<std::int32_t, std::map<kafka::TopicPartition, std::string>> brokers;
     for (const auto& [replica, directory] : wanted) {
-        brokers[replica.broker].emplace(replica, directory);
+        brokers[replica.broker].emplace(replica.partition, directory);
     }
     return brokers;
-}
-
-kafka::AlterReplicaLogDirsRequest request_for(const ReplicaDirectories& wanted) {
-    std::map<std::string, std::map<std::string, std::vector<std::int32_t>>> directories;
-    for (const auto& [replica, directory] : wanted) {
-        directories[directory][replica.partition.topic].push_back(
-            replica.partition.partition.value());
-    }
-    kafka::AlterReplicaLogDirsRequest request;
-    for (const auto& [path, topics] : directories) {
-        request.dirs.push_back({.path = path});
-        for (const auto& [topic, partitions] : topics) {
-            request.dirs.back().topics.push_back({topic, partitions});
-        }
-    }
-    return request;
 }
 
 // Takes out of wanted what has begun. A broker that does not have the replica yet may get it soon.
 Status ask_once(AdminSession& session, ReplicaDirectories& wanted) {
     for (const auto& [broker, replicas] : by_broker(wanted)) {
-        const auto response = TRY(session.ask(kafka::BrokerId(broker), request_for(replicas)));
-        for (const auto& topic : response.results) {
-            for (const auto& row : topic.partitions) {
-                const ReplicaPlace replica{
-                    broker, {topic.topic_name, kafka::PartitionId(row.partition_index)}};
-                const ErrorCode code = kafka::error_from_wire(row.error_code);
-                if (code == ErrorCode::replica_not_available || !wanted.contains(replica)) {
-                    continue;
-                }
-                if (code != ErrorCode::none) {
-                    return invalid("Failed to alter dir for {}: {}", replica.to_string(),
-                                   kafka::message_of(code));
-                }
-                fmt::print(
-                    "Successfully started moving log directory to {} for replica {} with broker {} "
-                    "\n",
-                    wanted.at(replica), replica.partition.to_string(), broker);
-                wanted.erase(replica);
+        for (const auto& [at, begun] :
+             TRY(session.ask(admin::move_logs(kafka::BrokerId(broker), replicas)))) {
+            const ReplicaPlace replica{broker, at};
+            const ErrorCode code = admin::refusal_of(begun);
+            if (code == ErrorCode::replica_not_available || !wanted.contains(replica)) {
+                continue;
             }
+            if (code != ErrorCode::none) {
+                return invalid("Failed to alter dir for {}: {}", replica.to_string(),
+                               kafka::message_of(code));
+            }
+            fmt::print(
+                "Successfully started moving log directory to {} for replica {} with broker {} "
+                "\n",
+                wanted.at(replica), replica.partition.to_string(), broker);
+            wanted.erase(replica);
         }
     }
     return {};
@@ -92,22 +74,17 @@ Result<std::map<ReplicaPlace, ReplicaDirectory>> find_directories(
     AdminSession& session, const ReplicaDirectories& wanted) {
     std::map<ReplicaPlace, ReplicaDirectory> found;
     for (const auto& [broker, replicas] : by_broker(wanted)) {
-        kafka::DescribeLogDirsRequest request;
-        auto& topics = request.topics.emplace();
-        for (const auto& [replica, directory] : replicas) {
-            topics.push_back({replica.partition.topic, {replica.partition.partition.value()}});
-            found[replica];
+        for (const auto& [at, directory] : replicas) {
+            found[{broker, at}];
         }
-        const auto response = TRY(session.ask(kafka::BrokerId(broker), std::move(request)));
-        for (const auto& directory : response.results) {
-            for (const auto& topic : directory.topics) {
-                for (const auto& row : topic.partitions) {
-                    const auto at =
-                        found.find({broker, {topic.name, kafka::PartitionId(row.partition_index)}});
-                    if (at != found.end()) {
-                        (row.is_future_key ? at->second.future : at->second.current) =
-                            directory.log_dir;
-                    }
+        auto call = admin::describe_log_dirs(kafka::BrokerId(broker), key_vector(replicas));
+        for (const auto& [path, directory] : TRY(session.ask(std::move(call)))) {
+            if (!directory) {
+                continue;  // move_lines reports the replicas of an offline directory
+            }
+            for (const auto& [at, log] : directory->logs) {
+                if (ReplicaDirectory* const place = find_value(found, {broker, at})) {
+                    (log.is_future_key ? place->future : place->current) = path;
                 }
             }
         }

@@ -30,27 +30,23 @@ constexpr Usage kLogDirsUsage{
 };
 
 // A JSON object for each directory.
-std::vector<std::string> directories_of(const kafka::DescribeLogDirsResponse& response,
+std::vector<std::string> directories_of(const admin::LogDirectories& described,
                                         const std::vector<std::string_view>& topics) {
     std::vector<std::string> directories;
-    for (const auto& directory : response.results) {
+    for (const auto& [path, directory] : described) {
         std::vector<std::string> partitions;
-        for (const auto& topic : directory.topics) {
-            if (!topics.empty() && std::ranges::find(topics, topic.name) == topics.end()) {
-                continue;
-            }
-            for (const auto& partition : topic.partitions) {
-                partitions.push_back(fmt::format(
-                    R"({{"partition":{},"size":{},"offsetLag":{},"isFuture":{}}})",
-                    json_string(fmt::format("{}-{}", topic.name, partition.partition_index)),
-                    partition.partition_size, partition.offset_lag, partition.is_future_key));
+        for (const auto& [at, log] : directory.value_or(admin::LogDirectory()).logs) {
+            if (topics.empty() || std::ranges::find(topics, at.topic) != topics.end()) {
+                partitions.push_back(
+                    fmt::format(R"({{"partition":{},"size":{},"offsetLag":{},"isFuture":{}}})",
+                                json_string(at.to_string()), log.partition_size, log.offset_lag,
+                                log.is_future_key));
             }
         }
-        const auto code = kafka::error_from_wire(directory.error_code);
         directories.push_back(fmt::format(
             R"({{"partitions":[{}],"error":{},"logDir":{}}})", fmt::join(partitions, ","),
-            code == kafka::ErrorCode::none ? "null" : json_string(java_exception(code)),
-            json_string(directory.log_dir)));
+            directory ? "null" : json_string(java_exception(admin::refusal_of(directory))),
+            json_string(path)));
     }
     return directories;
 }
@@ -86,12 +82,11 @@ Status describe_log_dirs(AdminSession& session, const Options& options) {
     fmt::print("Querying brokers for log directories information\n");
     std::vector<std::string> rows;
     for (const std::int32_t broker : brokers) {
-        kafka::DescribeLogDirsRequest request{.topics = std::nullopt};
-        const auto response = TRY(session.ask(kafka::BrokerId(broker), std::move(request)));
-        if (response.error_code != 0) {
-            return invalid("broker {}: {}", broker, kafka::message_of(kafka::top_error(response)));
+        const auto described = session.ask(admin::describe_log_dirs(kafka::BrokerId(broker)));
+        if (admin::refusal_of(described) != kafka::ErrorCode::none) {
+            return invalid("broker {}: {}", broker, described.error().message);
         }
-        const auto directories = directories_of(response, java::parse_list(topics));
+        const auto directories = directories_of(TRY(described), java::parse_list(topics));
         rows.push_back(
             fmt::format(R"({{"broker":{},"logDirs":[{}]}})", broker, fmt::join(directories, ",")));
     }

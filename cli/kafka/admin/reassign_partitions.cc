@@ -13,6 +13,7 @@
 #include "cli/kafka/admin/reassignment_plan.h"
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
+#include "lib/kafka/admin/disk_survey.h"
 
 namespace millrace::cli {
 namespace {
@@ -238,7 +239,7 @@ class Reassigner {
     }
 
     Status list() {
-        const Reassignments all = TRY(x_session.reassignments());
+        const admin::Reassignments all = TRY(x_session.ask(admin::list_reassignments()));
         if (all.empty()) {
             fmt::print("No partition reassignments found.\n");
             return {};
@@ -255,9 +256,28 @@ class Reassigner {
         return {};
     }
 
+    // A broker that refuses, or does not answer soon, is taken to have room.
+    Status check_room(const kafka::BrokerRacks& living, const Assignments& now,
+                      const Assignments& proposed) {
+        constexpr Duration kPatience = 2s;
+        kafka::DiskSurvey survey;
+        std::size_t open = living.size();
+        for (const std::int32_t id : key_vector(living)) {
+            auto call = admin::describe_log_dirs(kafka::BrokerId(id), key_vector(proposed), true);
+            const auto take = [&, id](const auto& directories) {
+                survey.take(id, directories.value_or(admin::LogDirectories()));
+                --open;
+            };
+            std::move(call).retries(0).send_within(kPatience, x_session.runner().loop(),
+                                                   x_session.cluster(), take);
+        }
+        x_session.runner().run_until([&open] { return open == 0; });
+        return survey.check_reassignment(now, proposed);
+    }
+
     Status execute(const ReassignmentFile& file) {
         const Assignments proposed = TRY(assignments_of(file));
-        const Reassignments others = TRY(x_session.reassignments());
+        const admin::Reassignments others = TRY(x_session.ask(admin::list_reassignments()));
         if (!others.empty() && !x_options.has("additional")) {
             return terse(
                 "Cannot execute because there is an existing partition assignment.  Use "
@@ -284,6 +304,7 @@ class Reassigner {
         if (!missing.empty()) {
             return invalid("{}Unable to find partition: {}", kUnknown, fmt::join(missing, ", "));
         }
+        TRY(check_room(living, now, proposed));
         fmt::print(
             "Current partition replica assignment\n\n{}\n\nSave this to use as the "
             "--reassignment-json-file option during rollback\n",
@@ -311,7 +332,7 @@ class Reassigner {
 
     // Before anything moves: the first records are throttled, too.
     Status throttle(const ReassignmentFile& file, const Assignments& proposed,
-                    const Assignments& now, const Reassignments& others) {
+                    const Assignments& now, const admin::Reassignments& others) {
         const std::int64_t rate = TRY(number("throttle", -1));
         const std::int64_t directory_rate = TRY(number("replica-alter-log-dirs-throttle", -1));
         if (rate < 0 && directory_rate < 0) {
@@ -333,14 +354,13 @@ class Reassigner {
                 throttled_replicas(moves_of(std::move(moves), proposed, now));
             for (const auto& [topic, leaders] : throttled.leaders) {
                 TRY(alter_configs(x_session, {"topics", topic},
-                                  {{kFollowerReplicas, kSetConfig, throttled.followers.at(topic)},
-                                   {kLeaderReplicas, kSetConfig, leaders}}));
+                                  {{kFollowerReplicas, throttled.followers.at(topic)},
+                                   {kLeaderReplicas, leaders}}));
             }
             for (const std::int32_t id : throttled.brokers) {
                 const std::string text = std::to_string(rate);
-                TRY(alter_configs(
-                    x_session, {"brokers", std::to_string(id)},
-                    {{kFollowerRate, kSetConfig, text}, {kLeaderRate, kSetConfig, text}}));
+                TRY(alter_configs(x_session, {"brokers", std::to_string(id)},
+                                  {{kFollowerRate, text}, {kLeaderRate, text}}));
             }
             fmt::print("The inter-broker throttle limit was set to {} B/s\n", rate);
         }
@@ -351,7 +371,7 @@ class Reassigner {
             }
             for (const std::int32_t id : moving) {
                 TRY(alter_configs(x_session, {"brokers", std::to_string(id)},
-                                  {{kDirectoryRate, kSetConfig, std::to_string(directory_rate)}}));
+                                  {{kDirectoryRate, std::to_string(directory_rate)}}));
             }
             fmt::print("The replica-alter-dir throttle limit was set to {} B/s\n", directory_rate);
         }
@@ -365,28 +385,14 @@ class Reassigner {
     static constexpr const char* kDirectoryRate = "replica.alter.log.dirs.io.max.bytes.per.second";
 
     // nullopt: back to where the partition came from.
-    Status alter(const std::map<kafka::TopicPartition, std::optional<ReplicaIds>>& wanted,
-                 std::string_view title) {
-        kafka::AlterPartitionReassignmentsRequest request;
-        for (const auto& [partition, replicas] : wanted) {
-            if (request.topics.empty() || request.topics.back().name != partition.topic) {
-                request.topics.emplace_back().name = partition.topic;
-            }
-            request.topics.back().partitions.push_back({partition.partition.value(), replicas});
-        }
-        request.allow_replication_factor_change =
-            !x_options.has("disallow-replication-factor-change");
-        const std::int16_t least = request.allow_replication_factor_change ? 0 : 1;
-        const auto response = TRY(
-            x_session.ask(kafka::TheController{}, std::move(request), {.versions = {least, 1}}));
-        TRY(check_code(response.error_code, response.error_message));
+    Status alter(const admin::NewReplicas& wanted, std::string_view title) {
+        constexpr std::int32_t kTimeoutMs = 60'000;
+        auto call = admin::reassign(wanted, kTimeoutMs,
+                                    !x_options.has("disallow-replication-factor-change"));
         std::map<kafka::TopicPartition, std::string> errors;
-        for (const auto& topic : response.responses) {
-            for (const auto& row : topic.partitions) {
-                if (row.error_code != 0) {
-                    errors[{topic.name, kafka::PartitionId(row.partition_index)}] =
-                        error_text(row.error_code, row.error_message);
-                }
+        for (const auto& [partition, begun] : TRY(x_session.ask(std::move(call)))) {
+            if (!begun) {
+                errors[partition] = begun.error().message;
             }
         }
         std::string message(title);
@@ -403,7 +409,7 @@ class Reassigner {
                 "be incomplete.  Use --bootstrap-server instead for more accurate results.\n");
         }
         const Assignments targets(file.partitions.begin(), file.partitions.end());
-        const Reassignments moving = TRY(x_session.reassignments());
+        const admin::Reassignments moving = TRY(x_session.ask(admin::list_reassignments()));
         const Assignments now = TRY(present(topics_of(targets)));
         fmt::print("Status of partition reassignment:\n");
         for (const auto& [partition, target] : targets) {
@@ -429,9 +435,9 @@ class Reassigner {
 
     Status cancel(const ReassignmentFile& file) {
         const Assignments targets(file.partitions.begin(), file.partitions.end());
-        std::map<kafka::TopicPartition, std::optional<ReplicaIds>> moving;
+        admin::NewReplicas moving;
         std::vector<std::string> names;
-        for (const auto& [partition, row] : TRY(x_session.reassignments())) {
+        for (const auto& [partition, row] : TRY(x_session.ask(admin::list_reassignments()))) {
             if (targets.contains(partition)) {
                 moving[partition] = std::nullopt;
                 names.push_back(partition.to_string());
@@ -474,17 +480,17 @@ class Reassigner {
         };
         for (const std::int32_t id : ids) {
             note(alter_configs(x_session, {"brokers", std::to_string(id)},
-                               {{kFollowerRate, kDeleteConfig, std::nullopt},
-                                {kLeaderRate, kDeleteConfig, std::nullopt},
-                                {kDirectoryRate, kDeleteConfig, std::nullopt}}));
+                               {{kFollowerRate, std::nullopt},
+                                {kLeaderRate, std::nullopt},
+                                {kDirectoryRate, std::nullopt}}));
         }
         const std::set<std::string> topics = topics_of(targets);
         fmt::print("Clearing topic-level throttles on topic{} {}\n", topics.size() == 1 ? "" : "s",
                    fmt::join(topics, ","));
         for (const std::string& topic : topics) {
-            note(alter_configs(x_session, {"topics", topic},
-                               {{kFollowerReplicas, kDeleteConfig, std::nullopt},
-                                {kLeaderReplicas, kDeleteConfig, std::nullopt}}));
+            note(alter_configs(
+                x_session, {"topics", topic},
+                {{kFollowerReplicas, std::nullopt}, {kLeaderReplicas, std::nullopt}}));
         }
         return outcome;
     }

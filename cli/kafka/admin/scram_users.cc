@@ -7,7 +7,7 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/base/java_values.h"
-#include "lib/kafka/security.h"
+#include "lib/kafka/admin/users.h"
 #include "lib/sasl/scram.h"
 
 namespace millrace::cli {
@@ -60,52 +60,32 @@ bool has_credentials(const ConfigChanges& changes) {
 
 Status alter_credentials(AdminSession& session, const std::string& user,
                          const ConfigChanges& changes) {
-    using Request = kafka::AlterUserScramCredentialsRequest;
     if (!std::ranges::all_of(keys_of(changes), is_mechanism)) {
         return invalid(
             "Cannot alter both quota and SCRAM credential configs simultaneously for "
             "'users' using --bootstrap-server.");
     }
-    Request request;
+    std::vector<admin::CredentialEdit> edits;
+    edits.reserve(changes.deleted.size() + changes.added.size());
     for (const std::string& key : changes.deleted) {
-        request.deletions.push_back({.name = user, .mechanism = sasl::find_scram(key)->number});
+        edits.push_back({sasl::find_scram(key)});
     }
     for (const auto& [key, value] : changes.added) {
         const Password password = TRY(parse_password(key, value));
-        const sasl::ScramKind& kind = *sasl::find_scram(key);
-        const std::string salt = sasl::make_scram_nonce();
-        request.upsertions.push_back({.name = user,
-                                      .mechanism = kind.number,
-                                      .iterations = password.iterations,
-                                      .salt = to_bytes(salt),
-                                      .salted_password = to_bytes(sasl::pbkdf2(
-                                          kind.hash, password.text, salt, password.iterations))});
+        edits.push_back({sasl::find_scram(key), password.text, password.iterations});
     }
-    const auto response =
-        TRY(session.ask(kafka::TheController{}, std::move(request),
-                        {.error_of = controller_moved<&kafka::ResponseOf<Request>::results>}));
-    return check_rows(response.results);
+    return session.ask(admin::alter_credentials(user, edits));
 }
 
 Status describe_credentials(AdminSession& session, const std::optional<std::string>& user) {
-    kafka::DescribeUserScramCredentialsRequest request;
-    if (user) {
-        request.users.emplace().push_back({.name = *user});
-    }
-    const auto response = TRY(session.ask(kafka::AnyBroker{}, std::move(request)));
-    TRY(check_code(response.error_code, response.error_message));
-    for (const auto& row : response.results) {
-        if (kafka::error_from_wire(row.error_code) == kafka::ErrorCode::resource_not_found) {
-            continue;
-        }
-        TRY(check_code(row.error_code, row.error_message));
+    for (const auto& [name, described] : TRY(session.ask(admin::describe_credentials(user)))) {
         std::vector<std::string> infos;
-        for (const auto& info : row.credential_infos) {
+        for (const auto& info : TRY(described).credential_infos) {
             const sasl::ScramKind* kind = sasl::find_scram(info.mechanism);
             infos.push_back(fmt::format("{}=iterations={}",
                                         kind == nullptr ? "UNKNOWN" : kind->name, info.iterations));
         }
-        fmt::print("SCRAM credential configs for user-principal '{}' are {}\n", row.user,
+        fmt::print("SCRAM credential configs for user-principal '{}' are {}\n", name,
                    fmt::join(infos, ", "));
     }
     return {};

@@ -13,6 +13,7 @@
 #include "cli/kafka/admin/group_reset.h"
 #include "cli/kafka/admin/group_tables.h"
 #include "cli/kafka/connection/feature_advice.h"
+#include "lib/base/collections.h"
 
 namespace millrace::cli {
 namespace {
@@ -129,27 +130,21 @@ Status print_share_list(AdminSession& session, const Options& options) {
     return {};
 }
 
-using SharePartitions = std::map<kafka::TopicPartition,
-                                 kafka::DescribeShareGroupOffsetsResponse::Group::Topic::Partition>;
+using SharePartitions = std::map<kafka::TopicPartition, admin::GroupOffset>;
 
 // Leaves out the partitions with an error, as Kafka's admin client does, but reports them.
 Result<SharePartitions> share_partitions(AdminSession& session, const std::string& group) {
-    kafka::DescribeShareGroupOffsetsRequest request;
-    request.groups.push_back({.group_id = group, .topics = std::nullopt});
-    const auto response = TRY(
-        session.ask(coordinator_of(group), std::move(request), {.error_of = first_group_error}));
-    TRY(check_code(std::to_underlying(first_group_error(response))));
+    const auto fetched = session.ask_about_one(admin::fetch_share_offsets({group}));
+    if (!fetched) {
+        return without_details(fetched.error());
+    }
     SharePartitions partitions;
-    for (const auto& topic : response.groups.front().topics) {
-        for (const auto& row : topic.partitions) {
-            const kafka::TopicPartition at{topic.topic_name,
-                                           kafka::PartitionId(row.partition_index)};
-            if (row.error_code == 0) {
-                partitions[at] = row;
-            } else {
-                fmt::print(stderr, "WARNING: {} is left out: {}\n", at.to_string(),
-                           error_text(row.error_code, row.error_message));
-            }
+    for (const auto& [at, row] : *fetched) {
+        if (row) {
+            partitions[at] = *row;
+        } else {
+            fmt::print(stderr, "WARNING: {} is left out: {}\n", at.to_string(),
+                       row.error().message);
         }
     }
     return partitions;
@@ -158,10 +153,10 @@ Result<SharePartitions> share_partitions(AdminSession& session, const std::strin
 Status print_share_offsets(AdminSession& session, const std::string& group, bool verbose) {
     TableRows rows;
     for (const auto& [at, row] : TRY(share_partitions(session, group))) {
-        const bool has_started = row.start_offset >= 0;
+        const bool has_started = row.offset >= 0;
         rows.push_back({group, at.topic, std::to_string(at.partition.value()),
-                        known_number(has_started ? row.leader_epoch : -1),
-                        known_number(row.start_offset), known_number(has_started ? row.lag : -1)});
+                        known_number(has_started ? row.leader_epoch : -1), known_number(row.offset),
+                        known_number(has_started ? row.lag : -1)});
     }
     fmt::print("{}", rows.empty()
                          ? fmt::format("\nShare group '{}' has no offset information.\n", group)
@@ -178,11 +173,12 @@ Status print_share_offsets(AdminSession& session, const std::string& group, bool
 Status print_share_groups(AdminSession& session, const Options& options) {
     const bool verbose = options.has("verbose");
     for (const std::string& name : TRY(chosen_share_groups(session, options))) {
-        const GroupView group = TRY(describe_share_group(session, name));
+        std::string why_missing;
+        const GroupView group = TRY(describe_share_group(session, name, &why_missing));
         if (group.state == "Dead") {
             // Kafka's tool exits with status 0 here, as it does for a consumer group.
             fmt::print("{}{}: {}\n", kShareFailure,
-                       java_exception(kafka::ErrorCode::group_id_not_found), group.why_missing);
+                       java_exception(kafka::ErrorCode::group_id_not_found), why_missing);
         } else if (!options.has("members") && !options.has("state")) {
             TRY(print_share_offsets(session, name, verbose));
         } else {
@@ -237,25 +233,6 @@ Status delete_share_groups(AdminSession& session, const Options& options) {
     return {};
 }
 
-Status alter_share_offsets(AdminSession& session, const std::string& group,
-                           const CommittedOffsets& offsets) {
-    kafka::AlterShareGroupOffsetsRequest request{.group_id = group};
-    for (const auto& [at, offset] : offsets) {
-        if (request.topics.empty() || request.topics.back().topic_name != at.topic) {
-            request.topics.emplace_back().topic_name = at.topic;
-        }
-        request.topics.back().partitions.push_back({at.partition.value(), offset});
-    }
-    const auto response = TRY(session.ask(coordinator_of(group), std::move(request)));
-    TRY(check_code(response.error_code, response.error_message));
-    for (const auto& topic : response.responses) {
-        if (const Status altered = check_rows(topic.partitions); !altered) {
-            return invalid("topic {}: {}", topic.topic_name, altered.error().message);
-        }
-    }
-    return {};
-}
-
 Status reset_share_offsets(AdminSession& session, const Options& options) {
     const std::string name = options.text_or("group", "");
     const std::string state = TRY(describe_share_group(session, name)).state;
@@ -265,7 +242,7 @@ Status reset_share_offsets(AdminSession& session, const Options& options) {
     const auto current = [&]() -> Result<CommittedOffsets> {
         CommittedOffsets offsets;
         for (const auto& [at, row] : TRY(share_partitions(session, name))) {
-            offsets[at] = row.start_offset;
+            offsets[at] = row.offset;
         }
         return offsets;
     };
@@ -274,7 +251,10 @@ Status reset_share_offsets(AdminSession& session, const Options& options) {
     const CommittedOffsets offsets = TRY(file ? plan_reset_from_file(session, *file, name)
                                               : plan_reset(session, options, current));
     if (options.has("execute") && !offsets.empty()) {
-        TRY(alter_share_offsets(session, name, offsets));
+        for (const auto& [at, stored] :
+             TRY(session.ask(admin::alter_share_offsets(name, new_offsets(offsets))))) {
+            TRY(with_context("topic " + at.topic, stored));
+        }
     }
     TableRows rows;
     for (const auto& [at, offset] : offsets) {
@@ -291,25 +271,18 @@ Status reset_share_offsets(AdminSession& session, const Options& options) {
 }
 
 Status delete_share_offsets(AdminSession& session, const Options& options) {
-    kafka::DeleteShareGroupOffsetsRequest request{.group_id = options.text_or("group", "")};
-    const std::vector<std::string> given = options.all("topic");
-    for (const std::string& topic : std::set(given.begin(), given.end())) {
-        request.topics.push_back({topic});
+    const auto topics = to_vector<std::string>(to_set<std::string>(options.all("topic")));
+    const auto results =
+        session.ask(admin::delete_share_offsets(options.text_or("group", ""), topics));
+    if (admin::refusal_of(results) != kafka::ErrorCode::none) {
+        fmt::print("\nError: {}\n", results.error().message);
+    } else if (!results) {
+        return fail(results.error());
     }
-    const auto response = TRY(session.ask(coordinator_of(request.group_id), request));
     TableRows rows;
-    for (const auto& asked : request.topics) {
-        const auto row =
-            std::ranges::find(response.responses, asked.topic_name,
-                              &kafka::DeleteShareGroupOffsetsResponse::Topic::topic_name);
-        const Status done =
-            response.error_code != 0 ? check_code(response.error_code, response.error_message)
-            : row == response.responses.end() ? invalid("The response lacks the topic.")
-                                              : check_code(row->error_code, row->error_message);
-        rows.push_back({asked.topic_name, done ? "Successful" : "Error: " + done.error().message});
-    }
-    if (response.error_code != 0) {
-        fmt::print("\nError: {}\n", error_text(response.error_code, response.error_message));
+    for (const std::string& topic : topics) {
+        const Status done = admin::result_for(topic, results);
+        rows.push_back({topic, done ? "Successful" : "Error: " + done.error().message});
     }
     fmt::print("{}", table_text({growing("TOPIC"), {"STATUS"}}, rows));
     return {};

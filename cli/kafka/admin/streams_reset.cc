@@ -60,10 +60,7 @@ constexpr std::array<std::string_view, 7> kStreamsResetScenarios{
 constexpr std::string_view kInternalTopics =
     R"(.*-(changelog|repartition|subscription-(registration|response)-topic))"
     R"(|.+-KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)";
-constexpr std::int8_t kReadCommitted = 1;
-constexpr std::int16_t kFirstListWithIsolation = 2;
 constexpr std::int16_t kFirstLeaveWithMembers = 3;
-constexpr std::int16_t kLastDeleteWithNames = 5;
 constexpr std::int32_t kDeleteMillis = 30'000;
 
 using Names = std::vector<std::string>;
@@ -75,13 +72,6 @@ Names list_option(const Options& options, std::string_view name) {
         std::ranges::move(java::list_elements(list), std::back_inserter(names));
     }
     return names;
-}
-
-kafka::ErrorCode controller_error(const kafka::DeleteTopicsResponse& response) {
-    const bool moved = std::ranges::any_of(response.responses, [](const auto& topic) {
-        return kafka::error_from_wire(topic.error_code) == kafka::ErrorCode::not_controller;
-    });
-    return moved ? kafka::ErrorCode::not_controller : kafka::ErrorCode::none;
 }
 
 // Java's tool finds the offsets with a consumer, so these settings of --config-file change them.
@@ -181,17 +171,13 @@ class OffsetPlanner {
 
  private:
     Result<std::int64_t> last_stable_offset(const kafka::TopicPartition& partition) {
-        kafka::ListOffsetsRequest request{.replica_id = -1, .isolation_level = kReadCommitted};
-        request.topics.push_back(
-            {partition.topic,
-             {{.partition_index = partition.partition.value(), .timestamp = kLatestTimestamp}}});
-        const auto response =
-            TRY(x_session.ask_since(kFirstListWithIsolation, kafka::LeaderOf{partition}, request));
-        if (kafka::partition_error(response) != kafka::ErrorCode::none) {
+        const auto found =
+            x_session.ask_about_one(admin::list_offset(partition, {.is_committed = true}));
+        if (admin::refusal_of(found) != kafka::ErrorCode::none) {
             return fail(Errc::conflict, fmt::format("{}: the leader gave no last stable offset",
                                                     partition.to_string()));
         }
-        return response.topics[0].partitions[0].offset;
+        return TRY(found).offset;
     }
 
     Result<CommittedOffsets> at_time(std::int64_t millis) {
@@ -343,8 +329,8 @@ class Resetter {
         if (x_is_dry_run) {
             return {};
         }
-        const auto response =
-            TRY(x_session.ask_since(kFirstLeaveWithMembers, coordinator_of(x_group), request));
+        const auto response = TRY(
+            x_session.ask_since(kFirstLeaveWithMembers, admin::coordinator_of(x_group), request));
         TRY(check_code(response.error_code));
         for (const auto& member : response.members) {
             const auto code = kafka::error_from_wire(member.error_code);
@@ -429,16 +415,11 @@ class Resetter {
 
     Status delete_topics(const Names& topics) {
         const std::set<std::string> distinct(topics.begin(), topics.end());
-        kafka::DeleteTopicsRequest request{.timeout_ms = kDeleteMillis};
-        request.topic_names.assign(distinct.begin(), distinct.end());
-        const auto response = TRY(
-            x_session.ask(kafka::TheController{}, request,
-                          {.versions = {0, kLastDeleteWithNames}, .error_of = controller_error}));
+        auto call = admin::delete_topics({distinct.begin(), distinct.end()}, kDeleteMillis);
         Status deleted;
-        for (const auto& topic : response.responses) {
-            if (topic.error_code != 0) {
-                fmt::print(stderr, "ERROR: deleting topic {}: {}\n", topic.name.value_or(""),
-                           error_text(topic.error_code, topic.error_message));
+        for (const auto& [name, result] : TRY(x_session.ask(std::move(call)))) {
+            if (!result) {
+                fmt::print(stderr, "ERROR: deleting topic {}: {}\n", name, result.error().message);
                 deleted = fail(Errc::conflict, "Encountered an error deleting one or more topics");
             }
         }

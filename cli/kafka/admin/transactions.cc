@@ -7,6 +7,7 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/tab_table.h"
+#include "lib/kafka/admin/groups.h"
 
 namespace millrace::cli {
 namespace {
@@ -48,7 +49,7 @@ constexpr std::int64_t kMinuteMs = 60'000;
 
 using Table = std::vector<std::vector<std::string>>;  // the first row is the heading
 using Producers = std::vector<kafka::DescribeProducersResponse::Topic::Partition::ActiveProducer>;
-using Description = kafka::DescribeTransactionsResponse::TransactionState;
+using Description = admin::Transaction;
 
 Status succeeded(ErrorCode error, const std::string& what) {
     if (error != ErrorCode::none) {
@@ -97,20 +98,17 @@ Result<Producers> producers_of(AdminSession& session, const Options& options,
 
 struct Listed {
     kafka::BrokerId coordinator;
-    kafka::ListTransactionsResponse::TransactionState state;
+    admin::ListedTransaction state;
 };
 
 Result<std::vector<Listed>> list_all(AdminSession& session,
-                                     const kafka::ListTransactionsRequest& request) {
+                                     const admin::TransactionFilter& filter) {
     std::vector<Listed> all;
-    const std::int16_t version = request.transactional_id_pattern ? 2
-                                 : request.duration_filter >= 0   ? 1
-                                                                  : 0;
     const auto brokers = TRY(session.brokers());
     for (const auto& [broker, endpoint] : brokers) {
-        const auto response = TRY(session.ask(broker, request, {.versions = {version, 2}}));
-        TRY(succeeded(kafka::top_error(response), "list transactions"));
-        for (const auto& state : response.transaction_states) {
+        const auto listed = session.ask(admin::list_transactions(broker, filter));
+        TRY(succeeded(admin::refusal_of(listed), "list transactions"));
+        for (const auto& state : TRY(listed)) {
             all.push_back({broker, state});
         }
     }
@@ -118,16 +116,10 @@ Result<std::vector<Listed>> list_all(AdminSession& session,
 }
 
 Result<Description> description_of(AdminSession& session, const std::string& id) {
-    const auto error_of = [](const kafka::DescribeTransactionsResponse& answer) {
-        return answer.transaction_states.empty() ? ErrorCode::unknown_server_error
-                                                 : kafka::top_error(answer.transaction_states[0]);
-    };
-    const kafka::CoordinatorOf whom{kafka::CoordinatorType::transaction, id};
-    const auto response =
-        TRY(session.ask(whom, kafka::DescribeTransactionsRequest{{id}}, {.error_of = error_of}));
-    TRY(succeeded(error_of(response),
+    auto found = session.ask_about_one(admin::describe_transactions({id}));
+    TRY(succeeded(admin::refusal_of(found),
                   "describe transaction state of transactional-id `" + id + "`"));
-    return response.transaction_states[0];
+    return found;
 }
 
 std::vector<std::string> partition_names(const Description& description) {
@@ -156,9 +148,8 @@ Result<Table> list_transactions(AdminSession& session, const Options& options) {
 Result<Table> describe_transaction(AdminSession& session, const Options& options) {
     const std::string id = TRY(required(options, "transactional-id"));
     const Description found = TRY(description_of(session, id));
-    const kafka::FindCoordinatorRequest where{
-        .key = id, .key_type = static_cast<std::int8_t>(kafka::CoordinatorType::transaction)};
-    const auto coordinator = TRY(session.ask(kafka::AnyBroker{}, where, {.versions = {1, 3}}));
+    const auto coordinator =
+        TRY(session.ask(admin::find_coordinator({kafka::CoordinatorType::transaction, id})));
     const std::int64_t start = found.transaction_start_time_ms;
     const std::int64_t now = session.runner().loop().wall_now().millis;
     return Table{{"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch",
@@ -199,8 +190,7 @@ Result<std::vector<TopicPartition>> partitions_to_search(AdminSession& session,
         }
         return session.partitions_of({*only});
     }
-    const kafka::MetadataRequest everything{.topics = std::nullopt};
-    const auto metadata = TRY(session.ask(kafka::AnyBroker{}, everything));
+    const auto metadata = TRY(session.metadata());
     std::vector<TopicPartition> found;
     for (const auto& topic : metadata.topics) {
         for (const auto& partition : topic.partitions) {

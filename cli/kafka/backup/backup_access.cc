@@ -1,13 +1,11 @@
 #include "cli/kafka/backup/backup_access.h"
 
-#include <algorithm>
-
 #include "broker/backup/format/commands.h"
 #include "cli/bucket/bucket_options.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/features.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/posix/thread_disk_pool.h"
-#include "lib/runtime/version.h"
 
 namespace millrace::cli {
 namespace {
@@ -20,21 +18,13 @@ constexpr int kBeginningsMax = 4;
 constexpr Duration kRestartTime = 60s;
 constexpr Duration kBucketLookPause = 500ms;
 
-// The client would also repeat other errors that Kafka calls retriable, and lose their messages.
+// A command that has taken too long may succeed later.
 template <class Response>
-ErrorCode only_moved(const Response& response) {
-    const ErrorCode code = kafka::top_error(response);
-    return code == ErrorCode::not_controller ? code : ErrorCode::none;
-}
-
-template <class Response>
-Result<Response> unless_refused(Result<Response> response) {
-    if (!response || response->error_code == 0) {
-        return response;
+Result<Response> marking_timeout(Result<Response> response) {
+    if (admin::refusal_of(response) == ErrorCode::request_timed_out) {
+        response.error().code = Errc::timed_out;
     }
-    const bool may_pass = kafka::top_error(*response) == ErrorCode::request_timed_out;
-    return fail(may_pass ? Errc::timed_out : Errc::invalid_argument,
-                error_text(response->error_code, response->error_message));
+    return response;
 }
 
 }  // namespace
@@ -42,31 +32,18 @@ Result<Response> unless_refused(Result<Response> response) {
 Status check_has_backups(AdminSession& session) {
     TRY(session.brokers());
     session.runner().when_slow("Still waiting for the controller.");
-    const auto versions = TRY(session.ask(
-        kafka::TheController{},
-        kafka::ApiVersionsRequest{.client_software_name = "millrace",
-                                  .client_software_version = std::string(runtime::version())}));
-    const auto is_backup = [](const auto& feature) {
-        return feature.name == kafka::info_of(kafka::Feature::backup).name;
-    };
-    if (std::ranges::none_of(versions.supported_features, is_backup)) {
-        return fail(Errc::unsupported,
-                    "the controller of this cluster has no backups: it runs Apache Kafka or an "
-                    "earlier release of Millrace");
-    }
-    return {};
+    return session.ask(admin::require_feature(kafka::Feature::backup));
 }
 
 Result<kafka::DescribeBackupResponse> describe_backup(AdminSession& session, Duration at_most) {
-    using Answer = Result<kafka::DescribeBackupResponse>;
-    const auto answer = std::make_shared<std::optional<Answer>>();
-    session.cluster().call(kafka::TheController{}, kafka::DescribeBackupRequest{},
-                           [answer](Answer response) { *answer = std::move(response); },
-                           {.error_of = only_moved<kafka::DescribeBackupResponse>});
+    using BackupDescription = Result<kafka::DescribeBackupResponse>;
+    const auto answer = std::make_shared<std::optional<BackupDescription>>();
+    admin::describe_backup().send(session.cluster(),
+                                  [answer](auto got) { *answer = std::move(got); });
     if (!session.runner().run_until([&answer] { return answer->has_value(); }, at_most)) {
         return fail(Errc::timed_out, "the controller does not answer");
     }
-    return unless_refused(std::move(**answer));
+    return marking_timeout(std::move(**answer));
 }
 
 Result<kafka::RunBackupCommandResponse> run_on_controller(AdminSession& session,
@@ -75,20 +52,17 @@ Result<kafka::RunBackupCommandResponse> run_on_controller(AdminSession& session,
     EventRunner& runner = session.runner();
     const Instant began = runner.loop().now();
     for (int beginnings = 1;;) {
-        // No other controller knows the ticket, so the client must not repeat such a request.
-        const auto retries = request.ticket == 0 ? std::nullopt : std::optional(0);
-        auto answer = session.ask(
-            kafka::TheController{}, request,
-            {.error_of = only_moved<kafka::RunBackupCommandResponse>, .retries_most = retries});
-        const bool is_cut_off = !answer && request.ticket != 0;
-        const bool is_late = answer && kafka::top_error(*answer) == ErrorCode::request_timed_out;
+        auto answer = session.ask(admin::run_backup_command(request));
+        const ErrorCode refusal = admin::refusal_of(answer);
+        const bool is_cut_off = !answer && refusal == ErrorCode::none && request.ticket != 0;
+        const bool is_late = refusal == ErrorCode::request_timed_out;
         const Duration elapsed = runner.loop().now() - began;
         if ((is_cut_off || is_late) && (++beginnings <= kBeginningsMax || elapsed < kRestartTime)) {
             request.ticket = 0;
             runner.run_until([] { return false; }, kRestartPause);
             continue;
         }
-        kafka::RunBackupCommandResponse response = TRY(unless_refused(std::move(answer)));
+        kafka::RunBackupCommandResponse response = TRY(marking_timeout(std::move(answer)));
         if (response.ticket == 0) {
             return response;
         }
@@ -115,7 +89,9 @@ Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Config
     while (!runner.run_until([&answer] { return answer.has_value(); }, kBucketLookPause)) {
         progress(runner.loop().now() - began, figures->done_bytes, figures->total_bytes);
     }
-    return unless_refused(*std::move(answer));
+    auto response = TRY(*std::move(answer));
+    TRY(marking_timeout(admin::check_code(response.error_code, response.error_message)));
+    return response;
 }
 
 }  // namespace millrace::cli

@@ -16,15 +16,7 @@
 
 namespace millrace::cli {
 
-struct FoundOffset {
-    std::int64_t offset = -1;  // -1: there is none at or behind the timestamp
-    std::int64_t timestamp = -1;
-};
-using Offsets = std::map<kafka::TopicPartition, Result<FoundOffset>>;
-
-// Partitions on their way to other brokers, as the controller knows them.
-using Reassignments =
-    std::map<kafka::TopicPartition, kafka::ListPartitionReassignmentsResponse::Topic::Partition>;
+using Offsets = std::map<kafka::TopicPartition, Result<admin::FoundOffset>>;
 
 class AdminSession {
  public:
@@ -41,21 +33,24 @@ class AdminSession {
     kafka::ClusterClient& cluster() { return *x_cluster; }
     Duration request_timeout() const { return x_request_timeout; }
 
+    template <class T>
+    Result<T> ask(admin::Call<T> call) {
+        return await_call(x_runner, *x_cluster, std::move(call));
+    }
+    // For a call about one item, whose retriable refusals are waited out.
+    auto ask_about_one(auto call) {
+        return admin::only(ask(std::move(call).repeating(admin::Repeat::items)));
+    }
+
+    // For a request that only one tool sends.
     template <class Request>
     using Plan = kafka::ClusterClient::Plan<Request>;
     template <class Request>
     Result<kafka::ResponseOf<Request>> ask(kafka::Target whom, Request request,
                                            Plan<Request> plan = {}) {
-        using Answer = Result<kafka::ResponseOf<Request>>;
-        std::optional<Answer> answer;
-        bool is_done = false;
-        const auto take = [&](Answer&& response) {
-            answer.emplace(std::move(response));
-            is_done = true;
-        };
-        x_cluster->call(std::move(whom), std::move(request), take, plan);
-        wait_until(is_done);
-        return std::move(*answer);
+        return x_runner.await<Result<kafka::ResponseOf<Request>>>([&](auto then) {
+            x_cluster->call(std::move(whom), std::move(request), std::move(then), plan);
+        });
     }
     // The same with a request that needs at least this version.
     template <class Request>
@@ -70,7 +65,6 @@ class AdminSession {
 
     // Brokers by id, after a look at the metadata. Errors: as the cluster's.
     Result<std::map<kafka::BrokerId, runtime::Endpoint>> brokers();
-    Result<Reassignments> reassignments();
     // "host:port  (id)" of the broker that keeps the group.
     Result<std::string> coordinator(const std::string& group);
     // Partitions of the topics, sorted. Errors: not_found with the first topic there is not.
@@ -82,8 +76,6 @@ class AdminSession {
 
  private:
     AdminSession(std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
-
-    void wait_until(const bool& is_done);
 
     Duration x_request_timeout;
     EventRunner x_runner;

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "lib/runtime/version.h"
+#include "cli/kafka/connection/kafka_connection.h"
+#include "lib/kafka/admin/cluster.h"
 
 namespace millrace::cli {
 
@@ -43,13 +44,7 @@ std::optional<std::string> feature_advice(EventRunner& runner, kafka::ClusterCli
         return std::nullopt;
     }
     const auto [broker, address] = *cluster.view().brokers().begin();
-    const auto versions = runner.await<Result<kafka::ApiVersionsResponse>>([&](auto then) {
-        cluster.call(
-            broker,
-            kafka::ApiVersionsRequest{.client_software_name = "millrace",
-                                      .client_software_version = std::string(runtime::version())},
-            std::move(then));
-    });
+    const auto versions = await_call(runner, cluster, admin::api_versions(broker));
     return versions ? feature_advice(*versions, feature, address.to_string()) : std::nullopt;
 }
 

@@ -7,6 +7,7 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
 #include "lib/base/text.h"
+#include "lib/kafka/client/metadata_request.h"
 #include "lib/kafka/client/ssl_properties.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/version.h"
@@ -85,17 +86,8 @@ Result<kafka::ClusterClientOptions> cluster_options(const Config& properties) {
 
 Result<kafka::MetadataResponse> fetch_metadata(EventRunner& runner, kafka::ClusterClient& cluster,
                                                const std::vector<std::string>& names) {
-    kafka::MetadataRequest request;
-    request.allow_auto_topic_creation = false;
-    request.topics.reset();
-    if (!names.empty()) {
-        request.topics.emplace();
-        for (const std::string& name : names) {
-            request.topics->emplace_back().name = name;
-        }
-    }
-    kafka::ClusterClient::Plan<kafka::MetadataRequest> plan;
-    plan.versions.least = 4;
+    auto request = kafka::metadata_request(names.empty() ? std::nullopt : std::optional(names));
+    kafka::ClusterClient::Plan<kafka::MetadataRequest> plan{.versions = kafka::kWithoutCreation};
     // A broker that has not heard from the controller yet knows neither brokers nor partitions. One that is asked on a listener that
     // nobody advertises names partitions.
     plan.error_of = [](const kafka::MetadataResponse& response) {
@@ -109,13 +101,6 @@ Result<kafka::MetadataResponse> fetch_metadata(EventRunner& runner, kafka::Clust
         cluster.call<kafka::MetadataRequest>(kafka::AnyBroker{}, std::move(request),
                                              std::move(then), std::move(plan));
     });
-}
-
-std::string error_text(std::int16_t code, const std::optional<std::string>& message) {
-    if (message && !message->empty()) {
-        return *message;
-    }
-    return std::string(kafka::message_of(kafka::error_from_wire(code)));
 }
 
 }  // namespace millrace::cli

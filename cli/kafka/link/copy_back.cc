@@ -12,6 +12,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "lib/java/java_pattern.h"
+#include "lib/kafka/link_terms.h"
 
 namespace millrace::cli {
 namespace {
@@ -29,13 +30,13 @@ const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std
 
 Status add_partitions(const LinkView::Topic& topic, const TopicMetadata* here,
                       const TopicMetadata* source, std::vector<ReturningPartition>& all) {
-    if (topic.state == kafka::link_state::kFailedOver) {
+    if (kafka::link_state_of(topic.state) == kafka::LinkState::failed_over) {
         return invalid(
             "it was failed over, so the source may have records that this cluster lacks, and "
             "Apache Kafka cannot drop them. To a source that runs Millrace, create a link there "
             "with --reverse");
     }
-    if (topic.state != kafka::link_state::kPromoted) {
+    if (kafka::link_state_of(topic.state) != kafka::LinkState::promoted) {
         return invalid("its cut-over is not complete");
     }
     if (here == nullptr || here->partitions.empty()) {
@@ -270,9 +271,9 @@ Result<std::vector<ReturningPartition>> returning_partitions(
     std::vector<ReturningPartition> all;
     for (const LinkView::Topic& topic : link.topics) {
         // Nothing has been written here to a topic that is still a mirror.
-        const bool is_mirror = topic.state == kafka::link_state::kMirroring ||
-                               topic.state == kafka::link_state::kPaused ||
-                               topic.state == kafka::link_state::kStopped;
+        const bool is_mirror = kafka::link_state_of(topic.state) == kafka::LinkState::mirroring ||
+                               kafka::link_state_of(topic.state) == kafka::LinkState::paused ||
+                               kafka::link_state_of(topic.state) == kafka::LinkState::stopped;
         if (!is_mirror && (is_name ? topic.name == pattern : TRY(filter.matches(topic.name)))) {
             TRY(with_context(fmt::format("topic {} cannot go back", topic.name),
                              add_partitions(topic, topic_in(here, topic.name),

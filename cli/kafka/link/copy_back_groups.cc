@@ -13,35 +13,12 @@
 namespace millrace::cli {
 namespace {
 
-// The first error of a response, at its top or at one of its partitions.
-template <class Response>
-kafka::ErrorCode any_offset_error(const Response& response) {
-    for (const auto& topic : response.topics) {
-        for (const auto& partition : topic.partitions) {
-            if (partition.error_code != 0) {
-                return kafka::top_error(partition);
-            }
-        }
-    }
-    return kafka::top_error(response);
-}
-
 Result<NotedOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
                                     const CopiedEnds& ends) {
-    const auto response =
-        TRY(cluster.ask(coordinator_of(group),
-                        kafka::OffsetFetchRequest{
-                            .group_id = group, .topics = std::nullopt, .require_stable = true},
-                        {.versions = {2, 7}, .error_of = any_offset_error}));
-    TRY(check_code(std::to_underlying(any_offset_error(response))));
     NotedOffsets offsets;
-    for (const auto& topic : response.topics) {
-        for (const auto& partition : topic.partitions) {
-            const kafka::TopicPartition at{topic.name,
-                                           kafka::PartitionId(partition.partition_index)};
-            if (partition.committed_offset >= 0 && ends.contains(at)) {
-                offsets[at] = {partition.committed_offset, partition.metadata.value_or("")};
-            }
+    for (const auto& [at, committed] : TRY(cluster.ask(admin::fetch_offsets(group, true)))) {
+        if (TRY(committed).offset >= 0 && ends.contains(at)) {
+            offsets[at] = {committed->offset, committed->metadata};
         }
     }
     return offsets;
@@ -49,23 +26,15 @@ Result<NotedOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
 
 // The epoch stays -1: Java's consumer would wait in silence for this cluster's far higher one.
 Status commit_at_source(CopyPeer& source, const std::string& group, const NotedOffsets& offsets) {
-    kafka::OffsetCommitRequest request{.group_id = group};
+    admin::NewOffsets wanted;
     for (const auto& [at, committed] : offsets) {
-        if (request.topics.empty() || request.topics.back().name != at.topic) {
-            request.topics.emplace_back().name = at.topic;
-        }
-        request.topics.back().partitions.push_back({.partition_index = at.partition.value(),
-                                                    .committed_offset = committed.offset,
-                                                    .committed_leader_epoch = -1,
-                                                    .committed_metadata = committed.metadata});
+        wanted[at] = {.offset = committed.offset, .metadata = committed.metadata};
     }
-    const kafka::ErrorCode code =
-        any_offset_error(TRY(source.ask(coordinator_of(group), std::move(request),
-                                        {.versions = {2, 9}, .error_of = any_offset_error})));
-    if (code == kafka::ErrorCode::unknown_member_id) {
+    const Status stored = admin::check_all(TRY(source.ask(admin::commit_offsets(group, wanted))));
+    if (admin::refusal_of(stored) == kafka::ErrorCode::unknown_member_id) {
         return invalid("it has members at the source; stop them");
     }
-    return with_context("the source", check_code(std::to_underlying(code)));
+    return with_context("the source", stored);
 }
 
 // During a rebalance no member has partitions, so any of them may be about to read these.

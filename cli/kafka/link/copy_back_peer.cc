@@ -60,14 +60,7 @@ Error as_write_error(const Error& error) {
 
 Result<CopyPeer::Listed> CopyPeer::list_offset(const kafka::TopicPartition& at,
                                                std::int64_t timestamp, bool is_committed) {
-    kafka::ListOffsetsRequest request{.replica_id = -1,
-                                      .isolation_level = static_cast<std::int8_t>(is_committed)};
-    request.topics.push_back(
-        {at.topic, {{.partition_index = at.partition.value(), .timestamp = timestamp}}});
-    const auto response = TRY(ask(kafka::LeaderOf{at}, std::move(request),
-                                  {.versions = {4, 7}, .error_of = kafka::partition_error}));
-    TRY(check_code(std::to_underlying(kafka::partition_error(response))));
-    return response.topics.front().partitions.front();
+    return admin::only(ask(admin::list_offset(at, {timestamp, is_committed, {}}).versions({4, 7})));
 }
 
 Result<std::int64_t> CopyPeer::log_start(const kafka::TopicPartition& at) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cli/frame/event_runner.h"
+#include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kafka/link/copy_back_plan.h"
 #include "lib/kafka/client/cluster_client.h"
 
@@ -16,6 +17,10 @@ class CopyPeer {
     CopyPeer(EventRunner& runner, kafka::ClusterClient& cluster)
         : x_runner(runner), x_cluster(cluster) {}
 
+    // Retriable refusals of single partitions are waited out too.
+    auto ask(auto call) {
+        return await_call(x_runner, x_cluster, std::move(call).repeating(admin::Repeat::items));
+    }
     // Not for Fetch, whose records are valid only in the callback.
     template <class Request>
     Result<kafka::ResponseOf<Request>> ask(kafka::Target whom, Request request,
@@ -40,7 +45,7 @@ class CopyPeer {
     bool has_replaced_timestamps() const { return x_has_replaced_timestamps; }
 
  private:
-    using Listed = kafka::ListOffsetsResponse::Topic::Partition;
+    using Listed = admin::FoundOffset;
     using EpochEnd = kafka::OffsetForLeaderEpochResponse::Topic::Partition;
 
     Result<Listed> list_offset(const kafka::TopicPartition& at, std::int64_t timestamp,

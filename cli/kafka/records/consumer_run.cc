@@ -9,6 +9,7 @@
 #include "lib/base/java_values.h"
 #include "lib/kafka/client/classic_member.h"
 #include "lib/kafka/client/consumer_member.h"
+#include "lib/kafka/client/metadata_request.h"
 
 namespace millrace::cli {
 namespace {
@@ -253,18 +254,13 @@ void ConsumerRun::close() {
 }
 
 void ConsumerRun::discover() {
-    kafka::MetadataRequest request;
+    auto request = kafka::metadata_request(
+        x_plan.topic.transform([](const std::string& name) { return std::vector{name}; }));
     request.allow_auto_topic_creation = x_plan.topic && x_plan.create_topic;
-    request.topics.reset();
-    if (x_plan.topic) {
-        request.topics.emplace().emplace_back().name = x_plan.topic;
-    }
-    kafka::ClusterClient::Plan<kafka::MetadataRequest> plan;
-    plan.versions.least = 4;
     x_cluster.call<kafka::MetadataRequest>(
         kafka::AnyBroker{}, std::move(request),
         [this](Result<kafka::MetadataResponse> response) { discovered(std::move(response)); },
-        std::move(plan));
+        {.versions = kafka::kWithoutCreation});
 }
 
 void ConsumerRun::discover_again(Duration delay) {

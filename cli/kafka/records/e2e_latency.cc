@@ -190,25 +190,12 @@ class RoundTrips {
         print_now(fmt::format(
             "Topic \"{}\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n",
             x_topic));
-        kafka::CreateTopicsRequest request;
-        request.timeout_ms = x_plan.sending.producer.timeout_ms;
-        auto& wanted = request.topics.emplace_back();
-        wanted.name = x_topic;
-        wanted.num_partitions = 1;
-        wanted.replication_factor = 1;
-        const auto response =
-            TRY(x_runner.await<Result<kafka::CreateTopicsResponse>>([&](auto then) {
-                x_cluster.call<kafka::CreateTopicsRequest>(kafka::TheController{},
-                                                           std::move(request), std::move(then));
-            }));
-        for (const auto& topic : response.topics) {
-            if (topic.error_code != 0) {
-                return fail(Errc::invalid_argument,
-                            fmt::format("Creation of topic {} failed: {}", x_topic,
-                                        error_text(topic.error_code, topic.error_message)));
-            }
-        }
-        return {};
+        auto call =
+            admin::create_topics({{.name = x_topic, .num_partitions = 1, .replication_factor = 1}},
+                                 x_plan.sending.producer.timeout_ms);
+        const auto created = TRY(await_call(x_runner, x_cluster, std::move(call)));
+        return with_context(fmt::format("Creation of topic {} failed", x_topic),
+                            admin::check_all(created));
     }
 
     bool take(const kafka::Record& record) {

@@ -21,7 +21,8 @@ bool is_signal_pending() {
 }  // namespace
 
 RegistrySession::RegistrySession(registry::ClientSettings settings)
-    : x_client(registry::make_registry_client(x_runner.loop(), std::move(settings))),
+    : x_client(
+          registry::make_registry_client(x_runner.loop(), x_runner.network(), std::move(settings))),
       x_cache(registry::make_schema_cache(x_runner.loop(), *x_client)),
       x_loader(x_runner.loop(), *x_client) {}
 

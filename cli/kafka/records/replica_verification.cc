@@ -216,7 +216,7 @@ class Verifier {
                 }
                 std::string problem = batches.status() ? "" : batches.status().error().message;
                 if (answer.error_code != 0) {
-                    problem = error_text(answer.error_code, std::nullopt);
+                    problem = message_of(kafka::top_error(answer));
                 }
                 warn(found->second.problems[broker], std::move(problem),
                      fmt::format("replica {} of partition {}", broker, found->first.to_string()));

@@ -160,7 +160,7 @@ class PartEncoder {
         const auto typed = property("schema");
         const std::string text =
             typed ? *typed : TRY(parse_input_file(*property("schema.file"), decode_saved_text));
-        registry::ObjectText object;
+        ObjectText object;
         object.text("schema", text)
             .text("schemaType", x_tool != nullptr ? x_tool->type : guess_schema_type(text));
         for (const auto& [name, key] :
@@ -259,7 +259,7 @@ class PartEncoder {
     // Registers the schema or looks it up, unless its id is certain.
     Result<registry::SchemaId> find_id() {
         if (x_registers || x_source.id <= 0) {
-            registry::ObjectText request;
+            ObjectText request;
             x_source.content.describe(request.text("schema", x_source.content.text));
             const std::string target =
                 registry::subject_target(x_subject) + (x_registers ? "/versions" : "") +

@@ -38,7 +38,7 @@ TEST_CASE("entities are named by type and name, or in short") {
     REQUIRE(entities({"--entity-type", "groups", "--entity-name", "7"}) == "groups=7;");
     REQUIRE(entities({"--entity-type", "groups", "--entity-default"})
                 .starts_with("Groups have no default"));
-    REQUIRE(std::holds_alternative<kafka::AnyBroker>(target_of({"groups", "7"})));
+    REQUIRE(std::holds_alternative<kafka::AnyBroker>(owner_of({"groups", "7"}).target()));
 }
 
 TEST_CASE("names and defaults belong to the types in their order") {
