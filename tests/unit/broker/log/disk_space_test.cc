@@ -158,7 +158,7 @@ TEST_CASE("A write that finds no room waits, and is not acknowledged meanwhile",
 TEST_CASE("A log whose writes wait for room can be deleted", "[space]") {
     SmallDisk disk;
     disk.refuse_writes_of("/logs");
-    disk.fill(1);
+    disk.fill(GENERATE(1, 7));  // Seven batches begin a segment.
     REQUIRE(disk.directory->remove(kPartition));
     disk.run(3s);
     REQUIRE(disk.directory->online());
@@ -218,6 +218,54 @@ TEST_CASE("A disk that fills during the first start still gets its meta.properti
     SmallDisk disk;
     disk.refuse_writes_beside_spare();
     REQUIRE(disk.directory->set_meta(1, "cluster"));
+}
+
+TEST_CASE("A start without a spare file writes indexes and epochs later", "[space]") {
+    SmallDisk disk;
+    disk.fill(7);
+    disk.stop(false);
+    disk.remove("/logs", ".spare");
+    disk.remove("/logs/t-0", "leader-epoch-checkpoint");
+    disk.remove("/logs/t-0", "index");
+    disk.files.put("/logs/replication-offset-checkpoint", as_bytes("0\n1\ngone 0 5\n"));
+    disk.files.set_free_bytes(0);
+    disk.refuse_writes_of("/logs");
+    disk.start();
+    disk.directory->start();
+    disk.run(2s);
+    REQUIRE((disk.can_read(15) && disk.can_read(31)));
+    disk.files.set_fault(nullptr);
+    disk.leave_free(2 * kReserve);
+    REQUIRE_FALSE(disk.files.contents(file_of(10, kTimeIndexSuffix)).empty());
+    REQUIRE(to_text(disk.files.contents(kFolder + "leader-epoch-checkpoint")).contains("4 28"));
+    REQUIRE_FALSE(
+        to_text(disk.files.contents("/logs/replication-offset-checkpoint")).contains("gone"));
+}
+
+TEST_CASE("Retention frees room ahead of a write that waits for it", "[space]") {
+    SmallDisk disk;
+    disk.refuse_writes_of("/logs");
+    // With a waiting append the last segment stays. Without one, the roll is what waits.
+    const bool has_append = GENERATE(false, true);
+    REQUIRE((!has_append || disk.produce().ok()));
+    disk.lower_retention();
+    disk.leave_free(0);
+    const std::int64_t start = has_append ? 20 : 25;
+    for (std::int64_t base = 0; base < start; base += 10) {
+        REQUIRE_FALSE(disk.files.exists(file_of(base)));
+        REQUIRE_FALSE(disk.files.exists(file_of(base) + ".deleted"));
+    }
+    const bool goes_on = GENERATE(false, true);
+    if (goes_on) {
+        disk.files.set_fault(nullptr);
+        disk.leave_free(2 * kReserve);
+        REQUIRE(disk.directory->online());
+    }
+    disk.stop(goes_on);
+    disk.start();
+    REQUIRE(disk.log().log_start_offset() == start);
+    REQUIRE(disk.log().log_end_offset() == (has_append && goes_on ? 26 : 25));
+    REQUIRE_FALSE(disk.log().is_suspect());
 }
 
 }  // namespace disk_space_test

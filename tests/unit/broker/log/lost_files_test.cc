@@ -515,4 +515,34 @@ TEST_CASE("Retention goes on when the files of a segment were removed from an op
     REQUIRE(disk.log().log_start_offset() == 20);
 }
 
+TEST_CASE("An unreadable checkpoint of the log starts costs no record") {
+    Disk disk;
+    disk.fill(15);
+    disk.stop(true);
+    disk.files.make_unreadable(runtime::join_path("/logs", kLogStartFile), 0);
+    disk.start();
+    REQUIRE((disk.can_read(0) && disk.can_read(14)));
+}
+
+TEST_CASE("A truncation builds a transaction index again that it cannot read") {
+    Disk disk;
+    std::vector<std::int64_t> aborted = write_transactions(disk.log());
+    disk.sync();
+    const std::int64_t base = disk.log().ends().active_segment;
+    const std::string path = file_of(base, kTxnIndexSuffix);
+    if (GENERATE(false, true)) {
+        disk.files.make_unreadable(path, 0);
+    } else {
+        REQUIRE(disk.files.remove(path));
+        disk.log().parts().segments().active().txn_index().file()->close();
+    }
+    const std::int64_t end = GENERATE(43, 44);  // The last abort marker has the offset 43.
+    REQUIRE(base < end);
+    REQUIRE(disk.truncate(disk.log(), end));
+    disk.sync();
+    aborted.resize(end == 44 ? 6 : 5);
+    REQUIRE(disk.directory->online());
+    REQUIRE(aborted_in(disk.log()) == aborted);
+}
+
 }  // namespace lost_files_test

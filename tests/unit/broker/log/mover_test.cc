@@ -518,4 +518,14 @@ TEST_CASE("A move that is cancelled without a free descriptor fails no directory
     REQUIRE(world.b->futures().empty());
 }
 
+TEST_CASE("A move starts over when its copy has lost files") {
+    TwoDisks disks;
+    disks.copy_a_part();
+    const std::string folder = disks.b->find_future(kId)->directory();
+    const bool is_all = GENERATE(false, true);
+    REQUIRE((is_all ? disks.files.remove_tree(folder)
+                    : disks.files.remove(folder + "/" + segment_file_name(0, kLogSuffix))));
+    disks.require_arrival();
+}
+
 }  // namespace mover_test

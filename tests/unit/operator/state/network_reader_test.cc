@@ -42,6 +42,14 @@ TEST_CASE("only the names in the operator's certificate are read from a broker's
     REQUIRE_FALSE(read_broker_report(json::object()).served_names.has_value());
 }
 
+TEST_CASE("full and hanging directories are read from a broker's status") {
+    const auto report = read_broker_report(
+        json::parse(R"({"fullDirectories": ["/a", "/b"], "hangingDirectories": ["/c"]})"));
+    REQUIRE(report.full_directories == std::set<std::string>{"/a", "/b"});
+    REQUIRE(report.hanging_directories == std::set<std::string>{"/c"});
+    REQUIRE(read_broker_report(json::object()).full_directories.empty());
+}
+
 TEST_CASE("each kind of route is listed in a version that the API server has") {
     testing::ManualLoop loop;
     PartialApi api(loop);
