@@ -35,6 +35,7 @@ struct Trouble {
     Kind kind = failed;
     std::string message;          // complete sentences; empty if there is no trouble
     bool may_have_acted = false;  // the request may have taken effect in spite of the error
+    bool lacks_right = false;     // an ACL of the cluster forbids the request
 
     explicit operator bool() const { return !message.empty(); }
 };

@@ -12,6 +12,7 @@
 #include "console/secrets.h"
 #include "console/wording.h"
 #include "lib/base/java_values.h"
+#include "lib/kafka/admin/groups.h"
 #include "lib/kafka/hashing.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topic_name.h"
@@ -26,23 +27,12 @@ std::optional<BytesView> optional_bytes(const std::optional<std::string>& text) 
     return text ? std::optional(as_bytes(*text)) : std::nullopt;
 }
 
-// The error of the first entry of a response that has one.
-template <class Entries>
-Trouble first_trouble(const Entries& entries) {
-    for (const auto& entry : entries) {
-        Trouble trouble;
-        if constexpr (requires { entry.partitions; }) {
-            trouble = first_trouble(entry.partitions);
-        } else if constexpr (requires { entry.error_message; }) {
-            trouble = kafka_trouble(entry.error_code, entry.error_message);
-        } else {
-            trouble = kafka_trouble(entry.error_code);
-        }
-        if (trouble) {
-            return trouble;
-        }
+Trouble append_trouble(const kafka::ProduceResponse& response) {
+    if (response.topics.empty() || response.topics[0].partitions.empty()) {
+        return {Trouble::failed, "The broker's answer is empty."};
     }
-    return entries.empty() ? Trouble{Trouble::failed, "The broker's answer is empty."} : Trouble{};
+    const auto& appended = response.topics[0].partitions[0];
+    return kafka_trouble(appended.error_code, appended.error_message);
 }
 
 std::string counted_or_default(std::int64_t count, std::string_view noun) {
@@ -57,8 +47,7 @@ std::string offered(Call& call, const Result<std::string>& command) {
     return command.value_or("");
 }
 
-void warn_of_new_topic(Call& call, const kafka::CreateTopicsResponse::Topic& made,
-                       const ChangeRequest& change) {
+void warn_of_new_topic(Call& call, const admin::CreatedTopic& made, const ChangeRequest& change) {
     for (const auto& [name, value] : change.settings) {
         if (name == "min.insync.replicas") {
             call.warn(in_sync_min_warning(
@@ -66,6 +55,13 @@ void warn_of_new_topic(Call& call, const kafka::CreateTopicsResponse::Topic& mad
                 std::max<std::int64_t>(made.replication_factor, change.replication)));
         }
     }
+}
+
+// A deletion is not retried, so it goes to the broker that the latest sample names.
+void send_deletion(KafkaClient& link, auto call, const Deletion& deletion, std::string_view right,
+                   const std::function<void(const Trouble&)>& done) {
+    link.change(std::move(call).to(kafka::BrokerId(deletion.broker)).retries(0),
+                [right, done](const Trouble& trouble) { done(needing(right, trouble)); });
 }
 
 }  // namespace
@@ -171,7 +167,7 @@ void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent
         kafka::BrokerId(to.leader), std::move(request),
         [this, call, change, batch](const kafka::ProduceResponse* response,
                                     const Trouble& trouble) {
-            if (conclude(*call, *change, trouble ? trouble : first_trouble(response->topics))) {
+            if (conclude(*call, *change, trouble ? trouble : append_trouble(*response))) {
                 const auto& result = response->topics[0].partitions[0];
                 call->subject().text += fmt::format(", offset {}", result.base_offset);
                 call->answer(
@@ -192,26 +188,25 @@ void Changes::create_topic(const CallPtr& call, const ChangePtr& change) {
     if (const Status name = kafka::check_topic_name(change->name); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
     }
-    kafka::CreateTopicsRequest request{.timeout_ms = kChangeTimeoutMs,
-                                       .validate_only = !change->applies};
-    request.topics.push_back(
-        {.name = change->name,
-         .num_partitions = static_cast<std::int32_t>(change->partitions),
-         .replication_factor = static_cast<std::int16_t>(change->replication)});
+    admin::NewTopic topic{.name = change->name,
+                          .num_partitions = static_cast<std::int32_t>(change->partitions),
+                          .replication_factor = static_cast<std::int16_t>(change->replication)};
     for (const auto& [name, value] : change->settings) {
-        request.topics[0].configs.push_back({name, value});
+        topic.configs.push_back({name, value});
         call->subject().has_secret |= names_secret(name) || embeds_secret(value);
     }
     // The request is not retried, so it goes to the controller that the latest sample names.
     x_sampler.with_state(call, [=, this](const ClusterState& state) {
+        // Earlier versions lack default values.
+        auto creation = admin::create_topics({topic}, kChangeTimeoutMs, !change->applies).since(4);
         x_link.ask(
-            kafka::BrokerId(state.controller), request,
-            [=, this](const kafka::CreateTopicsResponse* response, const Trouble& trouble) {
+            std::move(creation).to(kafka::BrokerId(state.controller)).retries(0),
+            [=, this](const auto* created, const Trouble& trouble) {
                 if (!conclude(*call, *change,
-                              trouble ? trouble : first_trouble(response->topics))) {
+                              trouble ? trouble : kafka_trouble(created->front().second))) {
                     return;
                 }
-                const auto& made = response->topics[0];
+                const auto& made = *created->front().second;
                 warn_of_new_topic(*call, made, *change);
                 call->answer(
                     {{"applied", change->applies},
@@ -275,16 +270,13 @@ void Changes::alter(const CallPtr& call, const ChangePtr& change,
     for (const std::string& warning : setting_warnings(state, owner, change->name, next)) {
         call->warn(warning);
     }
-    kafka::IncrementalAlterConfigsRequest request{.validate_only = !change->applies};
-    request.resources.push_back(
-        {owner.type,
-         owner.name,
-         {{change->name, static_cast<std::int8_t>(change->value ? 0 : 1), change->value}}});
-    x_link.ask(
-        owner.target(), std::move(request),
-        [this, call, change, summary = std::move(summary), command = std::move(command)](
-            const kafka::IncrementalAlterConfigsResponse* response, const Trouble& trouble) {
-            if (conclude(*call, *change, trouble ? trouble : first_trouble(response->responses))) {
+    const admin::ConfigEdits edits{{change->name, change->value}};
+    x_link.change(
+        admin::alter_configs({{{owner.type, owner.name}, edits}}, !change->applies)
+            .to(owner.target()),
+        [this, call, change, summary = std::move(summary),
+         command = std::move(command)](const Trouble& trouble) {
+            if (conclude(*call, *change, trouble)) {
                 call->answer(
                     {{"applied", change->applies}, {"summary", summary}, {"command", command}});
             }
@@ -330,10 +322,7 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
         return call.fail(Trouble::invalid,
                          "A share group is reset to the earliest, to the latest, or to a time.");
     }
-    kafka::OffsetCommitRequest committed{.group_id = change.group,
-                                         .topics = {{.name = change.topic}}};
-    kafka::AlterShareGroupOffsetsRequest shared{.group_id = change.group,
-                                                .topics = {{.topic_name = change.topic}}};
+    admin::NewOffsets offsets;
     const auto targets = reset_targets(change, reset->extents);
     if (!targets) {
         return call.fail(targets.error());
@@ -351,10 +340,7 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
         reset->effect.add(extent, from, to);
         call.subject().text += fmt::format(", partition {} from {} to {}", extent.partition,
                                            from < 0 ? "no known offset" : std::to_string(from), to);
-        committed.topics[0].partitions.push_back({.partition_index = extent.partition,
-                                                  .committed_offset = to,
-                                                  .committed_metadata = ""});
-        shared.topics[0].partitions.push_back({extent.partition, to});
+        offsets[{change.topic, kafka::PartitionId(extent.partition)}].offset = to;
     }
     if (reset->effect.skipped.value > 0) {
         call.warn(fmt::format("The group will not read {} that it has not read yet.",
@@ -363,23 +349,12 @@ void Changes::plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState
     if (!change.applies) {
         return reset->answer(connection());
     }
-    reset->is_share_group ? commit(reset, std::move(shared)) : commit(reset, std::move(committed));
-}
-
-template <class Request>
-void Changes::commit(const std::shared_ptr<Reset>& reset, Request request) {
-    x_link.ask(kafka::CoordinatorOf{kafka::CoordinatorType::group, reset->change->group},
-               std::move(request),
-               [this, reset](const kafka::ResponseOf<Request>* response, Trouble trouble) {
-                   if constexpr (requires { response->topics; }) {
-                       trouble = trouble ? trouble : first_trouble(response->topics);
-                   } else {
-                       trouble = trouble ? trouble : first_trouble(response->responses);
-                   }
-                   if (conclude(*reset->call, *reset->change, trouble)) {
-                       reset->answer(connection());
-                   }
-               });
+    const auto store = reset->is_share_group ? admin::alter_share_offsets : admin::commit_offsets;
+    x_link.change(store(change.group, offsets), [this, reset](const Trouble& trouble) {
+        if (conclude(*reset->call, *reset->change, trouble)) {
+            reset->answer(connection());
+        }
+    });
 }
 
 void Changes::run_deletion(const CallPtr& call, const ChangePtr& change,
@@ -418,18 +393,9 @@ void Changes::run_deletion(const CallPtr& call, const ChangePtr& change,
 
 void Changes::delete_topic(const CallPtr& call, const ChangePtr& change) {
     const auto send = [this, change](const Deletion& deletion, const Deleted& done) {
-        kafka::DeleteTopicsRequest request{.timeout_ms = kChangeTimeoutMs};
-        // With the ID, the controller itself spares a topic that was created again in the meantime.
-        if (deletion.topic_id.is_zero()) {
-            request.topic_names.push_back(change->topic);
-        } else {
-            request.topics.push_back({.topic_id = deletion.topic_id});
-        }
-        x_link.ask(kafka::BrokerId(deletion.broker), std::move(request),
-                   [done](const kafka::DeleteTopicsResponse* response, const Trouble& trouble) {
-                       done(needing("Delete on the topic",
-                                    trouble ? trouble : first_trouble(response->responses)));
-                   });
+        send_deletion(x_link,
+                      admin::delete_topic(change->topic, deletion.topic_id, kChangeTimeoutMs),
+                      deletion, "Delete on the topic", done);
     };
     const auto run = [=, this] { run_deletion(call, change, plan_topic_deletion, send); };
     x_resources != nullptr && !change->applies
@@ -439,12 +405,8 @@ void Changes::delete_topic(const CallPtr& call, const ChangePtr& change) {
 
 void Changes::delete_group(const CallPtr& call, const ChangePtr& change) {
     const auto send = [this, change](const Deletion& deletion, const Deleted& done) {
-        x_link.ask(kafka::BrokerId(deletion.broker),
-                   kafka::DeleteGroupsRequest{.groups_names = {change->group}},
-                   [done](const kafka::DeleteGroupsResponse* response, const Trouble& trouble) {
-                       done(needing("Delete on the group",
-                                    trouble ? trouble : first_trouble(response->results)));
-                   });
+        send_deletion(x_link, admin::delete_group(change->group), deletion, "Delete on the group",
+                      done);
     };
     run_deletion(call, change, plan_group_deletion, send);
 }
@@ -452,26 +414,16 @@ void Changes::delete_group(const CallPtr& call, const ChangePtr& change) {
 void Changes::delete_offsets(const CallPtr& call, const ChangePtr& change) {
     static constexpr std::string_view kRights = "Delete on the group or Read on the topic";
     const auto send = [this, change](const Deletion& deletion, const Deleted& done) {
-        const kafka::BrokerId coordinator(deletion.broker);
+        const auto partitions = to_vector<kafka::TopicPartition>(deletion.partitions, [&](auto id) {
+            return kafka::TopicPartition{change->topic, kafka::PartitionId(id)};
+        });
         if (deletion.group_type == "share") {
-            return x_link.ask(
-                coordinator,
-                kafka::DeleteShareGroupOffsetsRequest{.group_id = change->group,
-                                                      .topics = {{.topic_name = change->topic}}},
-                [done](const kafka::DeleteShareGroupOffsetsResponse* response,
-                       const Trouble& trouble) {
-                    done(needing(kRights, trouble ? trouble : first_trouble(response->responses)));
-                });
+            send_deletion(x_link, admin::delete_share_offsets(change->group, {change->topic}),
+                          deletion, kRights, done);
+        } else {
+            send_deletion(x_link, admin::delete_offsets(change->group, partitions), deletion,
+                          kRights, done);
         }
-        kafka::OffsetDeleteRequest request{.group_id = change->group,
-                                           .topics = {{.name = change->topic}}};
-        for (const std::int32_t partition : deletion.partitions) {
-            request.topics[0].partitions.push_back({partition});
-        }
-        x_link.ask(coordinator, std::move(request),
-                   [done](const kafka::OffsetDeleteResponse* response, const Trouble& trouble) {
-                       done(needing(kRights, trouble ? trouble : first_trouble(response->topics)));
-                   });
     };
     run_deletion(call, change, plan_offsets_deletion, send);
 }

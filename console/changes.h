@@ -46,8 +46,6 @@ class Changes {
     void alter(const CallPtr& call, const ChangePtr& change, const std::optional<Setting>& before,
                const ClusterState& state);
     void plan_reset(const std::shared_ptr<Reset>& reset, const ClusterState& state);
-    template <class Request>
-    void commit(const std::shared_ptr<Reset>& reset, Request request);
     using Deleted = std::function<void(const Trouble&)>;
     // Plans a deletion from a new sample, and answers. Unless it is a preview, `send` deletes first.
     void run_deletion(const CallPtr& call, const ChangePtr& change,

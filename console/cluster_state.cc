@@ -75,7 +75,7 @@ void take_settings(Topic& topic, std::int32_t broker, const std::vector<Setting>
 }
 
 void take_remote_part(Partition& partition, std::int32_t broker,
-                      const kafka::DescribeLogDirsResponse::LogDir::Topic::Partition& log) {
+                      const admin::LogDirectory::Log& log) {
     if (partition.leader == broker) {
         partition.uses_bucket = log.uses_bucket;
         partition.remote_size = std::clamp<std::int64_t>(log.remote_size, kUnknown, kExactMax);
@@ -258,7 +258,7 @@ void ClusterState::count_replicas() {
                   [](const auto& one) { return !one.second.is_live && one.second.replicas == 0; });
 }
 
-void ClusterState::take(const kafka::ListPartitionReassignmentsResponse& response) {
+void ClusterState::take(const admin::Reassignments& moves) {
     knows_moves = true;
     for (auto& [name, topic] : topics) {
         for (Partition& partition : topic.partitions) {
@@ -266,72 +266,67 @@ void ClusterState::take(const kafka::ListPartitionReassignmentsResponse& respons
             partition.removing.clear();
         }
     }
-    for (const auto& topic : response.topics) {
-        for (const auto& move : topic.partitions) {
-            if (Partition* const partition = find(topic.name, move.partition_index)) {
-                partition->adding = move.adding_replicas;
-                partition->removing = move.removing_replicas;
-            }
+    for (const auto& [at, move] : moves) {
+        if (Partition* const partition = find(at.topic, at.partition.value())) {
+            partition->adding = move.adding_replicas;
+            partition->removing = move.removing_replicas;
         }
     }
     count_replicas();
 }
 
-void ClusterState::take(std::int32_t broker, const kafka::DescribeLogDirsResponse& response,
-                        Instant now) {
+void ClusterState::take(std::int32_t broker, const admin::LogDirectories& reported, Instant now) {
     if (!brokers[broker].is_live) {
         return;  // the answer was overtaken by the news that the broker is down
     }
     std::vector<LogDirectory>& directories = brokers[broker].directories;
     directories.clear();
-    for (const auto& described : response.results) {
-        if (Trouble trouble = kafka_trouble(described.error_code)) {
-            directories.push_back({described.log_dir, std::move(trouble), true});
+    for (const auto& [path, described] : reported) {
+        if (!described) {
+            directories.push_back({path, kafka_trouble(described), true});
             continue;
         }
         Sum<std::int64_t> bytes{0};
-        for (const auto& topic : described.topics) {
-            for (const auto& log : topic.partitions) {
-                bytes.add(log.partition_size);
-                Partition* const partition = find(topic.name, log.partition_index);
-                if (partition != nullptr && !log.is_future_key) {
-                    take_size(*partition, broker, log.partition_size, now);
-                    take_remote_part(*partition, broker, log);
-                }
+        for (const auto& [at, log] : described->logs) {
+            bytes.add(log.partition_size);
+            Partition* const partition = find(at.topic, at.partition.value());
+            if (partition != nullptr && !log.is_future_key) {
+                take_size(*partition, broker, log.partition_size, now);
+                take_remote_part(*partition, broker, log);
             }
         }
-        directories.push_back({described.log_dir,
+        directories.push_back({path,
                                {},
                                false,
                                bytes.value,
-                               described.total_bytes,
-                               described.usable_bytes});
+                               described->total_bytes,
+                               described->usable_bytes,
+                               described->reserve_bytes});
     }
 }
 
-void ClusterState::take(std::int32_t broker, const kafka::DescribeConfigsResponse& response,
-                        Instant now) {
+void ClusterState::take(std::int32_t broker, const admin::Configs& configs, Instant now) {
     Broker& asked = brokers[broker];
-    for (const auto& result : response.results) {
-        const Trouble trouble = kafka_trouble(result.error_code, result.error_message);
-        const bool is_broker = result.resource_type == SettingsOwner::broker;
-        if (is_broker) {
-            asked.settings_trouble = needing("DescribeConfigs on the cluster", trouble);
+    for (const auto& [owner, described] : configs) {
+        const auto settings = described.value_or(std::vector<Setting>());  // refused: all unknown
+        if (owner.type == SettingsOwner::broker) {
+            asked.settings_trouble =
+                needing("DescribeConfigs on the cluster", kafka_trouble(described));
             asked.holds_retention =
-                java::parse_boolean(value_of(result.configs, kRetentionHold).value_or(""))
+                java::parse_boolean(value_of(settings, kRetentionHold).value_or(""))
                     .value_or(false);
-        } else if (const auto topic = topics.find(result.resource_name); topic != topics.end()) {
-            take_settings(topic->second, broker, result.configs);
+        } else if (const auto topic = topics.find(owner.name); topic != topics.end()) {
+            take_settings(topic->second, broker, settings);
             topic->second.settings_read_at = now;
         }
     }
 }
 
-void ClusterState::take(std::int32_t broker, const kafka::ListGroupsResponse& response) {
+void ClusterState::take(std::int32_t broker, const admin::ListedGroups& listing) {
     for (auto& [id, group] : groups) {
         group.times_unlisted += group.coordinator == broker;
     }
-    for (const auto& listed : response.groups) {
+    for (const auto& listed : listing) {
         Group& group = groups[listed.group_id];
         group.type = listed.group_type.empty() ? "classic" : lower_case(listed.group_type);
         group.protocol = listed.protocol_type;
@@ -343,19 +338,17 @@ void ClusterState::take(std::int32_t broker, const kafka::ListGroupsResponse& re
                   [](const auto& one) { return one.second.times_unlisted > kTimesUnlistedMax; });
 }
 
-void ClusterState::take_offsets(const kafka::ListOffsetsResponse& response, OffsetKind kind,
+void ClusterState::take_offsets(const admin::FoundOffsets& offsets, OffsetKind kind,
                                 Instant asked_at) {
-    for (const auto& topic : response.topics) {
-        for (const auto& found : topic.partitions) {
-            Partition* const partition = find(topic.name, found.partition_index);
-            if (partition == nullptr) {
-                continue;
-            }
-            if (found.error_code != 0 || partition->is_offline()) {
-                partition->forget_offsets();
-            } else {
-                take_offset(*partition, kind, found.offset, asked_at);
-            }
+    for (const auto& [at, found] : offsets) {
+        Partition* const partition = find(at.topic, at.partition.value());
+        if (partition == nullptr) {
+            continue;
+        }
+        if (!found || partition->is_offline()) {
+            partition->forget_offsets();
+        } else {
+            take_offset(*partition, kind, found->offset, asked_at);
         }
     }
 }

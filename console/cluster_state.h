@@ -13,8 +13,9 @@
 #include "console/cluster_links.h"
 #include "console/figures.h"
 #include "lib/base/time.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/admin/groups.h"
 #include "lib/kafka/ids.h"
-#include "lib/kafka/response_of.h"
 
 namespace millrace::console {
 
@@ -97,6 +98,7 @@ struct LogDirectory {
     std::int64_t bytes = kUnknown;
     std::int64_t total_bytes = kUnknown;
     std::int64_t usable_bytes = kUnknown;
+    std::int64_t reserve_bytes = kUnknown;
 };
 
 struct Broker {
@@ -205,13 +207,12 @@ struct ClusterState {
     History history;
 
     void take(const kafka::MetadataResponse& response);
-    void take(const kafka::ListPartitionReassignmentsResponse& response);
-    void take(std::int32_t broker, const kafka::DescribeLogDirsResponse& response, Instant now);
-    void take(std::int32_t broker, const kafka::ListGroupsResponse& response);
-    void take(std::int32_t broker, const kafka::DescribeConfigsResponse& response, Instant now);
+    void take(const kafka::admin::Reassignments& moves);
+    void take(std::int32_t broker, const kafka::admin::LogDirectories& reported, Instant now);
+    void take(std::int32_t broker, const kafka::admin::ListedGroups& listing);
+    void take(std::int32_t broker, const kafka::admin::Configs& configs, Instant now);
     // `asked_at` is when the request was sent.
-    void take_offsets(const kafka::ListOffsetsResponse& response, OffsetKind kind,
-                      Instant asked_at);
+    void take_offsets(const kafka::admin::FoundOffsets& offsets, OffsetKind kind, Instant asked_at);
     // `next` has only the numbers that the coordinator has just reported.
     void take_positions(Group& group, Positions next, Instant now) const;
     // These two forget what a broker has reported before, because it has failed to report it again.

@@ -4,76 +4,40 @@
 #include <string>
 #include <vector>
 
-#include "lib/kafka/group_records.h"
-#include "lib/kafka/versioned.h"
+#include "lib/kafka/admin/groups.h"
 
 namespace millrace::console {
 namespace {
 
 constexpr std::size_t kGroupsPerRequest = 200;
-constexpr std::int16_t kOffsetFetchOfMany = 8;
 
-Member member_of(const kafka::DescribeGroupsResponse::Group::Member& described, bool is_consumer) {
-    Member member{described.member_id,
-                  described.group_instance_id,
-                  described.client_id,
-                  described.client_host,
-                  {}};
-    // The assignment may be empty during a rebalance, and other protocols have their own formats.
-    const auto assignment =
-        kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(described.member_assignment);
-    if (assignment && is_consumer) {
-        for (const auto& topic : assignment->assigned_partitions) {
-            member.assignment.push_back({topic.topic, topic.partitions});
+void take_members(Group& group, const admin::GroupView& view) {
+    group.is_described = true;
+    group.state = view.state;
+    group.assignor = view.assignor;
+    group.members.clear();
+    for (const admin::GroupMemberView& one : view.members) {
+        const auto instance = one.instance.empty() ? std::nullopt : std::optional(one.instance);
+        group.members.push_back({one.id, instance, one.client_id, one.host, {}});
+        if (group.type == "classic" && group.protocol != "consumer") {
+            continue;  // other protocols have their own formats of assignments
         }
-    }
-    return member;
-}
-
-void take_members(Group& group, const kafka::DescribeGroupsResponse::Group& described) {
-    group.assignor = described.protocol_data;
-    for (const auto& member : described.members) {
-        group.members.push_back(member_of(member, described.protocol_type == "consumer"));
-    }
-}
-
-// For the groups of ConsumerGroupDescribe and ShareGroupDescribe.
-template <class Described>
-void take_members(Group& group, const Described& described) {
-    group.assignor = described.assignor_name;
-    for (const auto& one : described.members) {
-        group.members.push_back({one.member_id, {}, one.client_id, one.client_host, {}});
-        if constexpr (requires { one.instance_id; }) {
-            group.members.back().instance = one.instance_id;
-        }
-        for (const auto& topic : one.assignment.topic_partitions) {
-            group.members.back().assignment.push_back({topic.topic_name, topic.partitions});
+        auto& assignment = group.members.back().assignment;
+        for (const auto& [topic, partition] : one.partitions) {
+            if (assignment.empty() || assignment.back().topic != topic) {
+                assignment.push_back({topic, {}});
+            }
+            assignment.back().partitions.push_back(partition.value());
         }
     }
 }
 
 // A partition with an error is kept without an offset, so that the group's lag counts as partial.
-template <class Topics>
-Positions committed_positions(const Topics& topics) {
+Positions positions_of(const admin::GroupOffsets& offsets, bool is_shared) {
     Positions positions;
-    for (const auto& topic : topics) {
-        for (const auto& partition : topic.partitions) {
-            if (partition.committed_offset >= 0 || partition.error_code != 0) {
-                positions[{topic.name, kafka::PartitionId(partition.partition_index)}] = {
-                    partition.error_code == 0 ? partition.committed_offset : kUnknown};
-            }
-        }
-    }
-    return positions;
-}
-
-Positions share_positions(const kafka::DescribeShareGroupOffsetsResponse::Group& fetched) {
-    Positions positions;
-    for (const auto& topic : fetched.topics) {
-        for (const auto& partition : topic.partitions) {
-            positions[{topic.topic_name, kafka::PartitionId(partition.partition_index)}] =
-                partition.error_code == 0 ? Position{partition.start_offset, partition.lag}
-                                          : Position{};
+    for (const auto& [at, fetched] : offsets) {
+        if (!fetched || fetched->offset >= 0 || is_shared) {
+            positions[at] = fetched ? Position{fetched->offset, fetched->lag} : Position{};
         }
     }
     return positions;
@@ -87,24 +51,23 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
         : x_loop(loop), x_link(link), x_state(state), x_broker(broker), x_done(std::move(done)) {}
 
     void list() {
-        x_link.ask(x_broker, kafka::ListGroupsRequest{},
-                   [self = shared_from_this()](const kafka::ListGroupsResponse* response,
-                                               const Trouble& trouble) {
+        x_link.ask(admin::list_groups(x_broker),
+                   [self = shared_from_this()](const auto* response, const Trouble& trouble) {
                        self->take_list(response, trouble);
                    });
     }
 
  private:
-    void take_list(const kafka::ListGroupsResponse* response, const Trouble& trouble) {
+    void take_list(const admin::ListedGroups* response, const Trouble& trouble) {
         x_state.brokers[x_broker.value()].groups_trouble = trouble;
         if (response != nullptr) {
             x_state.take(x_broker.value(), *response);
-            for (const auto& listed : response->groups) {
+            for (const auto& listed : *response) {
                 x_waiting[x_state.groups[listed.group_id].type].push_back(listed.group_id);
             }
         }
         x_batch_size =
-            x_link.offers(x_broker.value(), kafka::ApiKey::offset_fetch, kOffsetFetchOfMany)
+            x_link.offers(x_broker.value(), kafka::ApiKey::offset_fetch, admin::kOffsetFetchOfMany)
                 ? kGroupsPerRequest
                 : 1;
         next_batch();
@@ -124,11 +87,11 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
             x_waiting.erase(x_waiting.begin());
         }
         if (x_type == "classic") {
-            describe(kafka::DescribeGroupsRequest{.groups = x_batch});
+            describe(admin::describe_classic_groups(x_batch));
         } else if (x_type == "consumer") {
-            describe(kafka::ConsumerGroupDescribeRequest{.group_ids = x_batch});
+            describe(admin::describe_consumer_groups(x_batch));
         } else if (x_type == "share") {
-            describe(kafka::ShareGroupDescribeRequest{.group_ids = x_batch});
+            describe(admin::describe_share_groups(x_batch));
         } else {
             mark(&Group::members_trouble,
                  {Trouble::failed,
@@ -153,33 +116,26 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
         return trouble ? nullptr : &found->second;
     }
 
-    void take_positions(const std::string& id, std::int16_t error, Positions positions) {
-        if (Group* const group = accept(id, &Group::offsets_trouble, kafka_trouble(error))) {
-            x_state.take_positions(*group, std::move(positions), x_loop.now());
+    void take_positions(const std::string& id, const Result<admin::GroupOffsets>& offsets) {
+        if (Group* const group = accept(id, &Group::offsets_trouble, kafka_trouble(offsets))) {
+            x_state.take_positions(*group, positions_of(*offsets, x_type == "share"), x_loop.now());
         }
     }
 
-    template <class Request>
-    void describe(Request request) {
-        x_link.ask(
-            x_broker, std::move(request),
-            [this, self = shared_from_this()](const kafka::ResponseOf<Request>* response,
-                                              const Trouble& trouble) {
-                if (trouble) {
-                    mark(&Group::members_trouble, trouble);
-                    return give_up(trouble);
+    void describe(admin::Call<admin::GroupViews> call) {
+        auto take = [this, self = shared_from_this()](const auto* views, const Trouble& trouble) {
+            if (trouble) {
+                mark(&Group::members_trouble, trouble);
+                return give_up(trouble);
+            }
+            for (const auto& [id, view] : *views) {
+                if (Group* const group = accept(id, &Group::members_trouble, kafka_trouble(view))) {
+                    take_members(*group, *view);
                 }
-                for (const auto& described : response->groups) {
-                    if (Group* const group = accept(described.group_id, &Group::members_trouble,
-                                                    kafka_trouble(described.error_code))) {
-                        group->is_described = true;
-                        group->state = described.group_state;
-                        group->members.clear();
-                        take_members(*group, described);
-                    }
-                }
-                x_type == "share" ? fetch_share_offsets() : fetch_offsets();
-            });
+            }
+            fetch_offsets();
+        };
+        x_link.ask(std::move(call).to(x_broker), take);
     }
 
     // The other batches are not tried, because each might wait for the same timeout.
@@ -189,50 +145,28 @@ class GroupProbe : public std::enable_shared_from_this<GroupProbe> {
         trouble.kind == Trouble::unreachable ? x_done() : next_batch();
     }
 
-    void fetch_offsets() {
-        kafka::OffsetFetchRequest request;
-        if (x_batch_size == 1) {
-            request.group_id = x_batch[0];
-            request.topics.reset();
-        } else {
-            for (const std::string& id : x_batch) {
-                request.groups.push_back({.group_id = id, .topics = std::nullopt});
-            }
+    void take_offsets(const admin::GroupOffsets& offsets) { take_positions(x_batch[0], offsets); }
+    void take_offsets(const admin::OffsetsByGroup& groups) {
+        for (const auto& [id, offsets] : groups) {
+            take_positions(id, offsets);
         }
-        x_link.ask(x_broker, std::move(request),
-                   [this, self = shared_from_this()](const kafka::OffsetFetchResponse* response,
-                                                     const Trouble& trouble) {
-                       if (trouble) {
-                           return give_up(trouble);
-                       }
-                       if (x_batch_size == 1) {
-                           take_positions(x_batch[0], 0, committed_positions(response->topics));
-                       }
-                       for (const auto& fetched : response->groups) {
-                           take_positions(fetched.group_id, fetched.error_code,
-                                          committed_positions(fetched.topics));
-                       }
-                       next_batch();
-                   });
     }
 
-    void fetch_share_offsets() {
-        kafka::DescribeShareGroupOffsetsRequest request;
-        for (const std::string& id : x_batch) {
-            request.groups.push_back({.group_id = id, .topics = std::nullopt});
+    void fetch_offsets() {
+        auto take = [this, self = shared_from_this()](const auto* offsets, const Trouble& trouble) {
+            if (trouble) {
+                return give_up(trouble);
+            }
+            take_offsets(*offsets);
+            next_batch();
+        };
+        if (x_type == "share") {
+            x_link.ask(admin::fetch_share_offsets(x_batch).to(x_broker), take);
+        } else if (x_batch_size == 1) {
+            x_link.ask(admin::fetch_offsets(x_batch[0]).to(x_broker), take);
+        } else {
+            x_link.ask(admin::fetch_offsets_of_many(x_batch).to(x_broker), take);
         }
-        x_link.ask(
-            x_broker, std::move(request),
-            [this, self = shared_from_this()](
-                const kafka::DescribeShareGroupOffsetsResponse* response, const Trouble& trouble) {
-                if (trouble) {
-                    return give_up(trouble);
-                }
-                for (const auto& fetched : response->groups) {
-                    take_positions(fetched.group_id, fetched.error_code, share_positions(fetched));
-                }
-                next_batch();
-            });
     }
 
     runtime::Loop& x_loop;

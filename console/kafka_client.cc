@@ -8,7 +8,8 @@
 
 #include "lib/base/text.h"
 #include "lib/kafka/admin/link_admin.h"
-#include "lib/kafka/features.h"
+#include "lib/kafka/admin/topics.h"
+#include "lib/kafka/client/metadata_request.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
 
@@ -98,8 +99,10 @@ Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& messa
     const std::string_view text =
         trim_text(message && !message->empty() ? *message : kafka::message_of(error), ". ");
     if (name.ends_with("AUTHORIZATION_FAILED")) {
-        return {Trouble::denied, fmt::format("{} a right on the {}.", kLacks,
-                                             lower_case(name.substr(0, name.find('_'))))};
+        return {.kind = Trouble::denied,
+                .message = fmt::format("{} a right on the {}.", kLacks,
+                                       lower_case(name.substr(0, name.find('_')))),
+                .lacks_right = true};
     }
     if (error == kafka::ErrorCode::security_disabled) {
         return {
@@ -125,20 +128,10 @@ Trouble of_change(Trouble trouble) {
 }
 
 Trouble needing(std::string_view right, Trouble trouble) {
-    if (trouble.message.starts_with(kLacks)) {
+    if (trouble.lacks_right) {
         trouble.message = fmt::format("{} the right {}.", kLacks, right);
     }
     return trouble;
-}
-
-void add_partition(kafka::ListOffsetsRequest& request, const std::string& topic,
-                   std::int32_t partition, std::int64_t timestamp) {
-    request.replica_id = -1;
-    if (request.topics.empty() || request.topics.back().name != topic) {
-        request.topics.emplace_back().name = topic;
-    }
-    request.topics.back().partitions.push_back(
-        {.partition_index = partition, .timestamp = timestamp});
 }
 
 KafkaClient::KafkaClient(runtime::Loop& loop, runtime::Network& network,
@@ -185,27 +178,6 @@ void KafkaClient::describe_links(
     });
 }
 
-// A broker without backups would close the connection at a request about them.
-void KafkaClient::describe_backup(const Then<kafka::DescribeBackupRequest>& then) {
-    const auto is_backup = [](const auto& feature) {
-        return feature.name == kafka::info_of(kafka::Feature::backup).name;
-    };
-    ask(kafka::TheController{},
-        kafka::ApiVersionsRequest{.client_software_name = "millrace",
-                                  .client_software_version = "1"},
-        [this, is_backup, then](const kafka::ApiVersionsResponse* versions,
-                                const Trouble& trouble) {
-            if (trouble) {
-                then(nullptr, trouble);
-            } else if (std::ranges::any_of(versions->supported_features, is_backup)) {
-                ask(kafka::TheController{}, kafka::DescribeBackupRequest{}, then);
-            } else {
-                const kafka::DescribeBackupResponse off;
-                then(&off, {});
-            }
-        });
-}
-
 bool KafkaClient::offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version) {
     const kafka::Client* const client = x_cluster.connection(kafka::BrokerId(broker));
     const auto offered = client != nullptr ? client->offered(key) : std::nullopt;
@@ -216,27 +188,27 @@ void KafkaClient::list_offsets(const std::string& topic, std::int64_t timestamp,
                                std::int64_t Extent::* field,
                                const std::shared_ptr<std::vector<Extent>>& extents,
                                std::int32_t leader, const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request{.isolation_level =
-                                          static_cast<std::int8_t>(field == &Extent::stable)};
+    admin::Partitions led;
     for (const Extent& extent : *extents) {
         if (extent.leader == leader) {
-            add_partition(request, topic, extent.partition, timestamp);
+            led.push_back({topic, kafka::PartitionId(extent.partition)});
         }
     }
-    ask(kafka::BrokerId(leader), std::move(request),
-        [=](const kafka::ListOffsetsResponse* response, const Trouble& trouble) {
+    ask(admin::list_offsets(kafka::BrokerId(leader), std::move(led),
+                            {.timestamp = timestamp, .is_committed = field == &Extent::stable}),
+        [=](const admin::FoundOffsets* offsets, const Trouble& trouble) {
             for (Extent& extent : *extents) {
                 if (trouble && extent.leader == leader) {
                     extent.trouble = trouble;
                 }
             }
-            if (response != nullptr && !response->topics.empty()) {
-                for (const auto& found : response->topics[0].partitions) {
-                    const auto extent = std::ranges::lower_bound(*extents, found.partition_index,
-                                                                 {}, &Extent::partition);
+            if (offsets != nullptr) {
+                for (const auto& [at, found] : *offsets) {
+                    const auto extent = std::ranges::lower_bound(*extents, at.partition.value(), {},
+                                                                 &Extent::partition);
                     if (extent != extents->end() && !extent->trouble) {
-                        (*extent).*field = found.offset;
-                        extent->trouble = kafka_trouble(found.error_code);
+                        (*extent).*field = found ? found->offset : kUnknown;
+                        extent->trouble = kafka_trouble(found);
                     }
                 }
             }
@@ -249,9 +221,7 @@ void KafkaClient::locate(const CallPtr& call, const std::string& topic, std::int
     if (const Status name = kafka::check_topic_name(topic); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
     }
-    kafka::MetadataRequest request{.allow_auto_topic_creation = false};
-    request.topics.emplace().emplace_back().name = topic;
-    ask(kafka::AnyBroker{}, std::move(request),
+    ask(kafka::AnyBroker{}, kafka::metadata_request(std::vector{topic}),
         [=, this, then = std::move(then)](const kafka::MetadataResponse* metadata,
                                           const Trouble& trouble) {
             if (const Trouble why = trouble ? trouble : topic_trouble(*metadata, topic)) {
@@ -268,15 +238,16 @@ void KafkaClient::locate(const CallPtr& call, const std::string& topic, std::int
             runtime::CountDown open;
             for (const Extent& extent : *extents) {
                 if (!extent.trouble && leaders.insert(extent.leader).second) {
-                    list_offsets(topic, kEarliest, &Extent::start, extents, extent.leader,
-                                 open.add());
+                    list_offsets(topic, admin::kEarliestTimestamp, &Extent::start, extents,
+                                 extent.leader, open.add());
                     if (time >= 0) {
                         list_offsets(topic, time, &Extent::at_time, extents, extent.leader,
                                      open.add());
                     }
-                    list_offsets(topic, kLatest, &Extent::stable, extents, extent.leader,
-                                 open.add());
-                    list_offsets(topic, kLatest, &Extent::end, extents, extent.leader, open.add());
+                    list_offsets(topic, admin::kLatestTimestamp, &Extent::stable, extents,
+                                 extent.leader, open.add());
+                    list_offsets(topic, admin::kLatestTimestamp, &Extent::end, extents,
+                                 extent.leader, open.add());
                 }
             }
             std::move(open).wait([extents, then] {

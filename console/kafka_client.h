@@ -7,12 +7,19 @@
 #include <vector>
 
 #include "console/call.h"
-#include "lib/kafka/client/cluster_client.h"
+#include "lib/kafka/admin/call.h"
 
 namespace millrace::console {
 
+namespace admin = kafka::admin;
+
 // An empty Trouble for the code 0. `message` is the broker's own text, if it has sent one.
 Trouble kafka_trouble(std::int16_t code, const std::optional<std::string>& message = {});
+// The same for an item of an administrative call.
+template <class T>
+Trouble kafka_trouble(const Result<T>& item) {
+    return item ? Trouble{} : kafka_trouble(to_wire(admin::refusal_of(item)), item.error().message);
+}
 
 // The trouble of a request that changes the cluster. It says so if the change may have been made.
 Trouble of_change(Trouble trouble);
@@ -32,26 +39,42 @@ struct Extent {
     std::int64_t stable = kUnknown;  // the last stable offset
 };
 
-// Adds a partition to a ListOffsets request. Partitions of one topic must follow each other.
-void add_partition(kafka::ListOffsetsRequest& request, const std::string& topic,
-                   std::int32_t partition, std::int64_t timestamp);
-
 class KafkaClient {
  public:
-    static constexpr std::int64_t kLatest = -1;
-    static constexpr std::int64_t kEarliest = -2;
-
     // `response` is null if there is trouble, which includes an error at the top of the response.
-    template <class Request>
-    using Then = std::function<void(const kafka::ResponseOf<Request>* response, const Trouble&)>;
+    template <class T>
+    using Then = std::function<void(const T* response, const Trouble&)>;
     using Located = std::function<void(std::vector<Extent>&)>;
 
     KafkaClient(runtime::Loop& loop, runtime::Network& network,
                 std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
 
-    // A request that changes the cluster is sent once, because a lost answer leaves it in doubt.
+    // A change that cannot be repeated needs retries(0), because a lost answer leaves it in doubt.
+    // A cluster without the feature that the call needs gives an empty result and no trouble.
+    template <class T>
+    void ask(admin::Call<T> call, std::type_identity_t<Then<T>> then) {
+        call.envelope.retries_most = call.envelope.retries_most.value_or(kRetries);
+        auto take = [this, peer = name_of(call.envelope.target), needs = call.envelope.needs,
+                     then = std::move(then)](Result<T> result) {
+            if (needs && !result && result.error().code == Errc::unsupported) {
+                result = T();
+            }
+            const bool is_answer = result || admin::refusal_of(result) != kafka::ErrorCode::none;
+            then(result ? &*result : nullptr,
+                 is_answer ? kafka_trouble(result) : trouble_of(result.error(), peer));
+        };
+        std::move(call).send(x_cluster, std::move(take));
+    }
+    // `done` gets the trouble of the request, or of its first item that was refused.
+    template <class T>
+    void change(admin::Call<T> call, const std::function<void(const Trouble&)>& done) {
+        ask(std::move(call), [done](const T* items, const Trouble& trouble) {
+            done(trouble ? trouble : kafka_trouble(admin::check_all(*items)));
+        });
+    }
+    // For Metadata, Fetch and Produce.
     template <class Request>
-    void ask(const kafka::Target& target, Request request, Then<Request> then);
+    void ask(const kafka::Target& target, Request request, Then<kafka::ResponseOf<Request>> then);
 
     // Finds one partition of the topic, or all for kUnknown, in the order of their numbers. `time`
     // may be kUnknown. If the topic or the partition is not there, it fails the call instead.
@@ -61,14 +84,14 @@ class KafkaClient {
     // A cluster that cannot have links, such as Apache Kafka, has an empty list and no trouble.
     void describe_links(
         std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then);
-    // A cluster that cannot have a backup has one that is off, and no trouble.
-    void describe_backup(const Then<kafka::DescribeBackupRequest>& then);
 
     // Whether a connected broker knows this version of an API.
     bool offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version);
     const std::string& bootstrap() const { return x_bootstrap; }
 
  private:
+    static constexpr std::int32_t kRetries = 3;
+
     Trouble trouble_of(const Error& error, const std::string& peer);
     std::string name_of(const kafka::Target& target) const;
     void list_offsets(const std::string& topic, std::int64_t timestamp,
@@ -82,28 +105,18 @@ class KafkaClient {
 };
 
 template <class Request>
-void KafkaClient::ask(const kafka::Target& target, Request request, Then<Request> then) {
+void KafkaClient::ask(const kafka::Target& target, Request request,
+                      Then<kafka::ResponseOf<Request>> then) {
     using kafka::ApiKey;
     constexpr auto kKey = static_cast<ApiKey>(Request::kApiKey);
     kafka::ClusterClient::Plan<Request> plan;
-    constexpr bool kDeletes = kKey == ApiKey::delete_topics || kKey == ApiKey::delete_groups ||
-                              kKey == ApiKey::offset_delete ||
-                              kKey == ApiKey::delete_share_group_offsets;
-    plan.retries_most =
-        kDeletes || kKey == ApiKey::produce || kKey == ApiKey::create_topics ? 0 : 3;
-    if constexpr (kKey == ApiKey::metadata || kKey == ApiKey::create_topics) {
-        plan.versions.least = 4;  // earlier ones create topics unasked, or lack default values
+    plan.retries_most = kKey == ApiKey::produce ? 0 : kRetries;
+    if constexpr (kKey == ApiKey::metadata) {
+        plan.versions.least = 4;  // earlier ones create topics unasked
     } else if constexpr (kKey == ApiKey::fetch) {
         plan.versions = {4, 12};  // later ones name topics by their IDs
     } else if constexpr (kKey == ApiKey::produce) {
         plan.versions.least = 3;  // earlier ones have no record batches
-    } else if constexpr (kKey == ApiKey::list_offsets || kKey == ApiKey::describe_configs ||
-                         kKey == ApiKey::describe_acls) {
-        plan.versions.least = 1;  // version 0 has other fields
-    } else if constexpr (kKey == ApiKey::delete_topics) {
-        // Only version 6 names topics by their IDs.
-        plan.versions =
-            request.topics.empty() ? kafka::VersionRange{0, 5} : kafka::VersionRange{6, 6};
     }
     x_cluster.call(
         target, std::move(request),

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "console/group_probe.h"
+#include "lib/kafka/client/metadata_request.h"
 #include "lib/runtime/count_down.h"
 
 namespace millrace::console {
@@ -67,8 +68,7 @@ void Sampler::sample() {
 // The broker that is asked may hang, so after a while another one is asked too. The first answer counts.
 void Sampler::ask_metadata(const kafka::Target& target) {
     const bool is_first = std::holds_alternative<kafka::AnyBroker>(target);
-    x_link.ask(target,
-               kafka::MetadataRequest{.topics = std::nullopt, .allow_auto_topic_creation = false},
+    x_link.ask(target, kafka::metadata_request(std::nullopt),
                [this, is_first, number = x_started](const kafka::MetadataResponse* metadata,
                                                     const Trouble& trouble) {
                    if (number == x_started && x_awaits_metadata && (is_first || !trouble)) {
@@ -149,9 +149,8 @@ void Sampler::finish_sample(std::uint64_t number) {
 }
 
 void Sampler::list_moves(const std::function<void()>& done) {
-    x_link.ask(kafka::BrokerId(x_state.controller), kafka::ListPartitionReassignmentsRequest{},
-               [this, done](const kafka::ListPartitionReassignmentsResponse* response,
-                            const Trouble& trouble) {
+    x_link.ask(admin::list_reassignments().to(kafka::BrokerId(x_state.controller)),
+               [this, done](const admin::Reassignments* response, const Trouble& trouble) {
                    x_is_listing_moves = false;
                    // A controller that has just stopped is reported as a broker that is down.
                    x_state.moves_trouble =
@@ -177,34 +176,36 @@ void Sampler::describe_links(const std::function<void()>& done) {
 }
 
 void Sampler::describe_backup(const std::function<void()>& done) {
-    x_link.describe_backup([this, done](const auto* described, const Trouble& trouble) {
-        x_is_describing_backup = false;
-        if (trouble) {
-            x_state.backup.take(needing("Describe on the cluster", trouble), x_loop.now());
-        } else {
-            x_state.backup.take(*described, x_loop.now(), x_loop.wall_now());
-        }
-        done();
-    });
+    x_link.ask(
+        admin::describe_backup(), [this, done](const auto* described, const Trouble& trouble) {
+            x_is_describing_backup = false;
+            if (trouble) {
+                x_state.backup.take(needing("Describe on the cluster", trouble), x_loop.now());
+            } else {
+                x_state.backup.take(*described, x_loop.now(), x_loop.wall_now());
+            }
+            done();
+        });
 }
 
 void Sampler::list_offsets(std::int32_t broker, OffsetKind kind,
                            const std::function<void()>& done) {
-    kafka::ListOffsetsRequest request{
-        .replica_id = -1, .isolation_level = static_cast<std::int8_t>(kind == OffsetKind::stable)};
+    const admin::OffsetQuery query{.timestamp = kind == OffsetKind::start
+                                                    ? admin::kEarliestTimestamp
+                                                    : admin::kLatestTimestamp,
+                                   .is_committed = kind == OffsetKind::stable};
+    admin::Partitions led;
     for (const auto& [name, topic] : x_state.topics) {
         std::int32_t number = 0;
         for (const Partition& partition : topic.partitions) {
             if (partition.leader == broker) {
-                add_partition(
-                    request, name, number,
-                    kind == OffsetKind::start ? KafkaClient::kEarliest : KafkaClient::kLatest);
+                led.push_back({name, kafka::PartitionId(number)});
             }
             ++number;
         }
     }
-    x_link.ask(kafka::BrokerId(broker), std::move(request),
-               [=, this, asked_at = x_loop.now()](const kafka::ListOffsetsResponse* response,
+    x_link.ask(admin::list_offsets(kafka::BrokerId(broker), std::move(led), query),
+               [=, this, asked_at = x_loop.now()](const admin::FoundOffsets* response,
                                                   const Trouble& trouble) {
                    x_state.brokers[broker].offsets_trouble = trouble;
                    if (response != nullptr) {
@@ -221,17 +222,11 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
     for (const OffsetKind kind : {OffsetKind::start, OffsetKind::stable, OffsetKind::end}) {
         list_offsets(broker, kind, open.add());
     }
-    x_link.ask(kafka::BrokerId(broker),
-               kafka::DescribeLogDirsRequest{.topics = std::nullopt, .with_bucket = true},
-               [this, broker, counted = open.add()](const kafka::DescribeLogDirsResponse* response,
+    x_link.ask(admin::describe_log_dirs(kafka::BrokerId(broker), {}, true),
+               [this, broker, counted = open.add()](const admin::LogDirectories* response,
                                                     const Trouble& trouble) {
-                   // Before version 3, a broker refuses by reporting no directory.
-                   x_state.brokers[broker].sizes_trouble = needing(
-                       "Describe on the cluster",
-                       response != nullptr && response->results.empty()
-                           ? kafka_trouble(
-                                 std::to_underlying(kafka::ErrorCode::cluster_authorization_failed))
-                           : trouble);
+                   x_state.brokers[broker].sizes_trouble =
+                       needing("Describe on the cluster", trouble);
                    if (response != nullptr) {
                        x_state.take(broker, *response, x_loop.now());
                    } else if (x_state.brokers[broker].is_live) {

@@ -82,20 +82,14 @@ void describe_settings(KafkaClient& link, const CallPtr& call, const SettingsOwn
     if (owner.name.empty() || owner.name.size() > INT16_MAX) {
         return call->fail(Trouble::invalid, "Name a topic, a broker or a group.");
     }
-    kafka::DescribeConfigsRequest request{.include_synonyms = true};
-    request.resources.push_back({owner.type, owner.name, std::nullopt});
-    link.ask(owner.target(), std::move(request),
-             [call, owner, then = std::move(then)](const kafka::DescribeConfigsResponse* response,
-                                                   const Trouble& trouble) {
-                 if (trouble || response->results.empty()) {
-                     return call->fail(
-                         trouble ? trouble
-                                 : Trouble{Trouble::failed, "The broker has sent no settings."});
+    link.ask(admin::describe_configs({{{owner.type, owner.name}}}, true).to(owner.target()),
+             [call, owner, then = std::move(then)](const auto* configs, const Trouble& trouble) {
+                 if (trouble) {
+                     return call->fail(trouble);
                  }
-                 const auto& result = response->results[0];
-                 const Trouble refusal = kafka_trouble(result.error_code, result.error_message);
+                 const Trouble refusal = kafka_trouble(configs->front().second);
                  if (!refusal) {
-                     return then(result.configs);
+                     return then(*configs->front().second);
                  }
                  call->fail(
                      refusal.kind,

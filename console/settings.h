@@ -8,11 +8,13 @@
 
 #include "console/call.h"
 #include "console/kafka_client.h"
+#include "lib/kafka/admin/cluster.h"
 
 namespace millrace::console {
 
 struct SettingsOwner {
-    enum Type : std::int8_t { topic = 2, broker = 4, group = 32 };  // as the protocol numbers them
+    using Type = admin::ConfigType;
+    using enum admin::ConfigType;
 
     Type type = topic;
     std::string name;
@@ -23,7 +25,7 @@ struct SettingsOwner {
     kafka::Target target() const;
 };
 
-using Setting = kafka::DescribeConfigsResponse::Resource::Config;
+using Setting = admin::ConfigEntry;
 
 // Calls `then` with all settings of the owner, or fails the call.
 void describe_settings(KafkaClient& link, const CallPtr& call, const SettingsOwner& owner,

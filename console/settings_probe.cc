@@ -26,34 +26,32 @@ void SettingsProbe::probe(std::int32_t broker, Instant now, const std::function<
         return done();
     }
     using Names = std::vector<std::string>;
-    kafka::DescribeConfigsRequest request;
-    request.resources.push_back(
-        {SettingsOwner::broker, std::to_string(broker), Names{std::string(kRetentionHold)}});
+    std::vector<admin::ConfigQuery> queries;
+    queries.push_back(
+        {{SettingsOwner::broker, std::to_string(broker)}, Names{std::string(kRetentionHold)}});
     const std::string first = std::exchange(x_resume_at[broker], "");
     for (auto topic = x_state.topics.lower_bound(first); topic != x_state.topics.end(); ++topic) {
-        if (request.resources.size() > kTopicsPerRequest) {
+        if (queries.size() > kTopicsPerRequest) {
             x_resume_at[broker] = topic->first;
             break;
         }
         if (is_due(topic->second, broker, now)) {
-            request.resources.push_back(
-                {SettingsOwner::topic, topic->first,
-                 Names{"min.insync.replicas", "cleanup.policy", "retention.ms", "retention.bytes",
-                       "errors.deadletterqueue.group.enable"}});
+            queries.push_back({{SettingsOwner::topic, topic->first},
+                               Names{"min.insync.replicas", "cleanup.policy", "retention.ms",
+                                     "retention.bytes", "errors.deadletterqueue.group.enable"}});
         }
     }
-    x_link.ask(kafka::BrokerId(broker), std::move(request),
-               [=, this](const kafka::DescribeConfigsResponse* response, const Trouble& trouble) {
-                   x_waiting.erase(broker);
-                   if (const auto asked = x_state.brokers.find(broker);
-                       asked != x_state.brokers.end()) {
-                       asked->second.settings_trouble = trouble;
-                       if (response != nullptr) {
-                           x_state.take(broker, *response, now);
-                       }
-                   }
-                   done();
-               });
+    x_link.ask(admin::describe_configs(queries), [=, this](const admin::Configs* response,
+                                                           const Trouble& trouble) {
+        x_waiting.erase(broker);
+        if (const auto asked = x_state.brokers.find(broker); asked != x_state.brokers.end()) {
+            asked->second.settings_trouble = trouble;
+            if (response != nullptr) {
+                x_state.take(broker, *response, now);
+            }
+        }
+        done();
+    });
 }
 
 }  // namespace millrace::console

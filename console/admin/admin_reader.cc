@@ -6,7 +6,6 @@
 #include <array>
 
 #include "console/admin/security_views.h"
-#include "lib/kafka/acl_messages.h"
 #include "lib/runtime/count_down.h"
 
 namespace millrace::console {
@@ -16,15 +15,15 @@ constexpr std::array kOpenStates{"Ongoing", "PrepareCommit", "PrepareAbort", "Pr
 
 // Returns why some transactions are missing, or the empty text.
 std::string take_transactions(std::int32_t broker,
-                              const kafka::DescribeTransactionsResponse& response,
+                              const admin::Each<std::string, admin::Transaction>& described,
                               OpenTransactions& open) {
     std::string gap;
-    for (const auto& one : response.transaction_states) {
+    for (const auto& [id, one] : described) {
         // A transaction may have ended since it was listed.
-        if (const Trouble trouble = kafka_trouble(one.error_code)) {
+        if (const Trouble trouble = kafka_trouble(one)) {
             gap = trouble.kind == Trouble::not_found ? gap : trouble.message;
-        } else if (std::count(kOpenStates.begin(), kOpenStates.end(), one.transaction_state) > 0) {
-            open.by_id[one.transactional_id] = {broker, one};
+        } else if (std::count(kOpenStates.begin(), kOpenStates.end(), one->transaction_state) > 0) {
+            open.by_id[id] = {broker, *one};
         }
     }
     return gap;
@@ -32,28 +31,27 @@ std::string take_transactions(std::int32_t broker,
 
 }  // namespace
 
-void AdminReader::ask_acls(const KafkaClient::Then<kafka::DescribeAclsRequest>& then) {
-    x_link.ask(kafka::AnyBroker{}, kafka::to_wire_filter<kafka::DescribeAclsRequest>({}),
-               [then](const kafka::DescribeAclsResponse* response, const Trouble& trouble) {
-                   then(response, needing("Describe on the cluster", trouble));
-               });
+void AdminReader::ask_acls(const KafkaClient::Then<admin::Acls>& then) {
+    x_link.ask(admin::describe_acls(), [then](const admin::Acls* response, const Trouble& trouble) {
+        then(response, needing("Describe on the cluster", trouble));
+    });
 }
 
-void AdminReader::ask_quotas(const KafkaClient::Then<kafka::DescribeClientQuotasRequest>& then) {
-    x_link.ask(kafka::AnyBroker{}, kafka::DescribeClientQuotasRequest{},
-               [then](const kafka::DescribeClientQuotasResponse* response, const Trouble& trouble) {
+void AdminReader::ask_quotas(const KafkaClient::Then<admin::Quotas>& then) {
+    x_link.ask(admin::describe_quotas(),
+               [then](const admin::Quotas* response, const Trouble& trouble) {
                    then(response, needing("DescribeConfigs on the cluster", trouble));
                });
 }
 
 void AdminReader::read_acls(const CallPtr& call) {
-    ask_acls([call](const kafka::DescribeAclsResponse* response, const Trouble& trouble) {
+    ask_acls([call](const admin::Acls* response, const Trouble& trouble) {
         trouble ? call->fail(trouble) : show_acls(*call, *response);
     });
 }
 
 void AdminReader::read_quotas(const CallPtr& call) {
-    ask_quotas([call](const kafka::DescribeClientQuotasResponse* response, const Trouble& trouble) {
+    ask_quotas([call](const admin::Quotas* response, const Trouble& trouble) {
         trouble ? call->fail(trouble) : show_quotas(*call, *response);
     });
 }
@@ -76,12 +74,13 @@ void AdminReader::read_users(const CallPtr& call) {
     };
     ask_quotas(into(&UserSources::quotas, "quotas"));
     ask_acls(into(&UserSources::acls, "ACLs"));
-    x_link.ask(
-        kafka::AnyBroker{}, kafka::DescribeUserScramCredentialsRequest{.users = std::nullopt},
-        [take = into(&UserSources::credentials, "SCRAM credentials")](
-            const kafka::DescribeUserScramCredentialsResponse* response, const Trouble& trouble) {
-            take(response, needing("Describe on the cluster", trouble));
-        });
+    x_link.ask(admin::describe_credentials(),
+               [take = into(&UserSources::credentials, "SCRAM credentials")](
+                   const admin::ScramUsers* response, const Trouble& trouble) {
+                   const Trouble why =
+                       trouble ? trouble : kafka_trouble(admin::check_all(*response));
+                   take(response, needing("Describe on the cluster", why));
+               });
     std::move(open).wait([call, sources, failure] {
         sources->credentials || sources->acls || sources->quotas ? show_users(*call, *sources)
                                                                  : call->fail(*failure);
@@ -91,31 +90,30 @@ void AdminReader::read_users(const CallPtr& call) {
 void AdminReader::ask_coordinator(std::int32_t broker,
                                   const std::shared_ptr<OpenTransactions>& open,
                                   const std::function<void(const std::string&)>& done) {
-    const auto describe = [=, this](const kafka::ListTransactionsResponse* listed,
-                                    const Trouble& trouble) {
-        if (trouble || listed->transaction_states.empty()) {
+    const auto describe = [=, this](const auto* listed, const Trouble& trouble) {
+        if (trouble || listed->empty()) {
             return done(trouble.message);
         }
-        kafka::DescribeTransactionsRequest request;
+        admin::Names ids;
         std::string cut;
-        for (const auto& one : listed->transaction_states) {
-            if (request.transactional_ids.size() == kTransactionsPerBrokerMax) {
+        for (const auto& one : *listed) {
+            if (ids.size() == kTransactionsPerBrokerMax) {
                 cut = fmt::format("Broker {} has more than {} of them.", broker,
                                   kTransactionsPerBrokerMax);
                 break;
             }
-            request.transactional_ids.push_back(one.transactional_id);
+            ids.push_back(one.transactional_id);
         }
-        x_link.ask(kafka::BrokerId(broker), std::move(request),
-                   [=](const kafka::DescribeTransactionsResponse* response, const Trouble& why) {
+        x_link.ask(admin::describe_transactions(ids).to(kafka::BrokerId(broker)),
+                   [=](const auto* response, const Trouble& why) {
                        const std::string gap =
                            why ? why.message : take_transactions(broker, *response, *open);
                        done(gap.empty() ? cut : gap);
                    });
     };
-    kafka::ListTransactionsRequest request;
-    request.state_filters.assign(kOpenStates.begin(), kOpenStates.end());
-    x_link.ask(kafka::BrokerId(broker), std::move(request), describe);
+    const admin::TransactionFilter filter{
+        .state_filters = {kOpenStates.begin(), kOpenStates.end()}};
+    x_link.ask(admin::list_transactions(kafka::BrokerId(broker), filter), describe);
 }
 
 void AdminReader::read_transactions(const CallPtr& call) {

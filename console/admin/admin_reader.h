@@ -7,6 +7,7 @@
 #include "console/admin/transaction_views.h"
 #include "console/kafka_client.h"
 #include "console/sampler.h"
+#include "lib/kafka/admin/users.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::console {
@@ -26,8 +27,8 @@ class AdminReader {
     void read_transactions(const CallPtr& call);
 
  private:
-    void ask_acls(const KafkaClient::Then<kafka::DescribeAclsRequest>& then);
-    void ask_quotas(const KafkaClient::Then<kafka::DescribeClientQuotasRequest>& then);
+    void ask_acls(const KafkaClient::Then<admin::Acls>& then);
+    void ask_quotas(const KafkaClient::Then<admin::Quotas>& then);
     // `done` gets the reason why transactions are missing, or the empty text.
     void ask_coordinator(std::int32_t broker, const std::shared_ptr<OpenTransactions>& open,
                          const std::function<void(const std::string&)>& done);

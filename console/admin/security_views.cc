@@ -7,14 +7,12 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "lib/kafka/acl_messages.h"
-
 namespace millrace::console {
 namespace {
 
 using nlohmann::json;
-using QuotaEntry = kafka::DescribeClientQuotasResponse::Entry;
-using ScramUser = kafka::DescribeUserScramCredentialsResponse::User;
+using QuotaEntry = kafka::admin::Quotas::value_type;
+using kafka::admin::ScramUser;
 
 constexpr std::string_view kUserPrefix = "User:";
 constexpr std::string_view kEveryUser = "User:*";
@@ -29,10 +27,6 @@ struct UserSummary {
 std::vector<Row> by_name(std::vector<Row> rows) {
     std::ranges::sort(rows, {}, &Row::name);
     return rows;
-}
-
-std::span<const QuotaEntry> entries_of(const kafka::DescribeClientQuotasResponse& quotas) {
-    return quotas.entries ? *quotas.entries : std::span<const QuotaEntry>();
 }
 
 json acl_json(const Row& row) {
@@ -74,18 +68,16 @@ json mechanisms_json(const ScramUser* user) {
 
 using Users = std::map<std::string_view, UserSummary>;
 
-void count_acls(const kafka::DescribeAclsResponse& acls, Users& users) {
-    for (const auto& resource : acls.resources) {
-        for (const auto& acl : resource.acls) {
-            if (acl.principal.starts_with(kUserPrefix) && acl.principal != kEveryUser) {
-                ++users[std::string_view(acl.principal).substr(kUserPrefix.size())].acls;
-            }
+void count_acls(const kafka::admin::Acls& acls, Users& users) {
+    for (const auto& [pattern, acl] : acls) {
+        if (acl.principal.starts_with(kUserPrefix) && acl.principal != kEveryUser) {
+            ++users[std::string_view(acl.principal).substr(kUserPrefix.size())].acls;
         }
     }
 }
 
-void count_quotas(const kafka::DescribeClientQuotasResponse& quotas, Users& users) {
-    for (const QuotaEntry& entry : entries_of(quotas)) {
+void count_quotas(const kafka::admin::Quotas& quotas, Users& users) {
+    for (const QuotaEntry& entry : quotas) {
         for (const auto& part : entry.entity) {
             if (part.entity_type == "user" && part.entity_name) {
                 users[*part.entity_name].quotas += std::ssize(entry.values);
@@ -96,7 +88,7 @@ void count_quotas(const kafka::DescribeClientQuotasResponse& quotas, Users& user
 
 }  // namespace
 
-void show_acls(Call& call, const kafka::DescribeAclsResponse& acls) {
+void show_acls(Call& call, const kafka::admin::Acls& acls) {
     kafka::AclFilter filter;
     if (call.has("topic")) {
         filter = {.type = kafka::ResourceType::topic,
@@ -107,31 +99,27 @@ void show_acls(Call& call, const kafka::DescribeAclsResponse& acls) {
     std::deque<kafka::AclBinding> bindings;
     std::deque<std::string> names;
     std::vector<Row> rows;
-    for (const auto& resource : acls.resources) {
-        const kafka::ResourcePattern pattern = kafka::pattern_of(resource);
-        for (const auto& acl : resource.acls) {
-            if (!filter.matches(pattern) ||
-                (call.has("user") && acl.principal != principal && acl.principal != kEveryUser)) {
-                continue;
-            }
-            bindings.push_back({pattern, kafka::entry_of(acl)});
-            const kafka::AclEntry& entry = bindings.back().entry;
-            names.push_back(fmt::format("{} {} {} {} {} {} {}", entry.principal,
-                                        kafka::pascal_name(pattern.type), pattern.name,
-                                        kafka::pascal_name(pattern.pattern_type),
-                                        kafka::pascal_name(entry.permission),
-                                        kafka::pascal_name(entry.operation), entry.host));
-            rows.push_back({names.back(), &bindings.back()});
+    for (const auto& [pattern, acl] : acls) {
+        if (!filter.matches(pattern) ||
+            (call.has("user") && acl.principal != principal && acl.principal != kEveryUser)) {
+            continue;
         }
+        bindings.push_back({pattern, acl});
+        const kafka::AclEntry& entry = bindings.back().entry;
+        names.push_back(fmt::format(
+            "{} {} {} {} {} {} {}", entry.principal, kafka::pascal_name(pattern.type), pattern.name,
+            kafka::pascal_name(pattern.pattern_type), kafka::pascal_name(entry.permission),
+            kafka::pascal_name(entry.operation), entry.host));
+        rows.push_back({names.back(), &bindings.back()});
     }
     call.answer({{"acls", call.page(by_name(std::move(rows)), acl_json)}});
 }
 
-void show_quotas(Call& call, const kafka::DescribeClientQuotasResponse& quotas) {
+void show_quotas(Call& call, const kafka::admin::Quotas& quotas) {
     const std::string& user = call.text("user");
     std::deque<std::string> names;
     std::vector<Row> rows;
-    for (const QuotaEntry& entry : entries_of(quotas)) {
+    for (const QuotaEntry& entry : quotas) {
         bool is_wanted = user.empty();
         std::string& name = names.emplace_back();
         for (const auto& part : entry.entity) {
@@ -151,8 +139,8 @@ void show_quotas(Call& call, const kafka::DescribeClientQuotasResponse& quotas) 
 void show_users(Call& call, const UserSources& sources) {
     Users users;
     if (sources.credentials) {
-        for (const ScramUser& user : sources.credentials->results) {
-            users[user.user].credentials = &user;
+        for (const auto& [name, user] : *sources.credentials) {
+            users[name].credentials = &user.value();
         }
     }
     if (sources.acls) {

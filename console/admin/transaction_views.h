@@ -11,7 +11,7 @@ namespace millrace::console {
 
 struct OpenTransaction {
     std::int32_t coordinator = -1;
-    kafka::DescribeTransactionsResponse::TransactionState described;
+    kafka::admin::Transaction described;
 };
 
 struct OpenTransactions {

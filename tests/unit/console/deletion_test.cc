@@ -57,12 +57,9 @@ TEST_CASE("A preview warns of the deletion of a dead-letter topic") {
     ClusterState state = read_topic();
     REQUIRE_THAT(outcome(plan_topic_deletion(state, {.topic = "_schemas"})),
                  Contains("may be a dead-letter topic"));
-    kafka::DescribeConfigsResponse described;
-    described.results.push_back(
-        {.resource_type = 2,
-         .resource_name = "_schemas",
-         .configs = {{.name = "errors.deadletterqueue.group.enable", .value = "true"}}});
-    state.take(1, described, {});
+    const kafka::admin::ConfigEntry entry{.name = "errors.deadletterqueue.group.enable",
+                                          .value = "true"};
+    state.take(1, kafka::admin::Configs{{{.name = "_schemas"}, std::vector{entry}}}, {});
     REQUIRE_THAT(outcome(plan_topic_deletion(state, {.topic = "_schemas"})), Contains("stall"));
 }
 

@@ -27,7 +27,7 @@ struct Cluster {
 
     Cluster() {
         state.take(metadata);
-        state.take(1, kafka::ListGroupsResponse{.groups = {{.group_id = "g"}}});
+        state.take(1, kafka::admin::ListedGroups{{.group_id = "g"}});
         group().is_described = true;
     }
 
@@ -44,7 +44,9 @@ struct Cluster {
         for (const auto& [kind, offset] : {std::pair{OffsetKind::start, start},
                                            {OffsetKind::stable, stable},
                                            {OffsetKind::end, end}}) {
-            state.take_offsets({.topics = {{topic, {{.offset = offset}}}}}, kind, now);
+            state.take_offsets(
+                {{{topic, kafka::PartitionId(0)}, kafka::admin::FoundOffset{.offset = offset}}},
+                kind, now);
         }
     }
 
@@ -67,21 +69,19 @@ struct Cluster {
 
     void disk(std::int32_t broker, std::int64_t logs, std::int64_t usable, std::int16_t error = 0,
               std::int64_t total = 1000) {
-        kafka::DescribeLogDirsResponse response{
-            .results = {{.error_code = error,
-                         .log_dir = "/d",
-                         .topics = {{"t", {{.partition_size = logs}}}},
-                         .total_bytes = total,
-                         .usable_bytes = usable}}};
-        state.take(broker, response, now);
+        Result<admin::LogDirectory> directory =
+            admin::LogDirectory{.total_bytes = total,
+                                .usable_bytes = usable,
+                                .logs = {{{"t", kafka::PartitionId(0)}, {.partition_size = logs}}}};
+        if (error != 0) {
+            directory = fail(admin::check_code(error).error());
+        }
+        state.take(broker, admin::LogDirectories{{"/d", directory}}, now);
     }
 
     void setting(SettingsOwner::Type type, const char* owner, const char* name, const char* value) {
-        kafka::DescribeConfigsResponse response{
-            .results = {{.resource_type = type,
-                         .resource_name = owner,
-                         .configs = {{.name = name, .value = value}}}}};
-        state.take(1, response, now);
+        const Setting entry{.name = name, .value = value};
+        state.take(1, admin::Configs{{{type, owner}, std::vector{entry}}}, now);
     }
 
     std::string problems() const {
@@ -333,12 +333,17 @@ TEST_CASE_METHOD(Cluster, "The map begins with the worst partition, and shows ho
     metadata.topics[1].partitions[0].leader_id = -1;
     state.take(metadata);
     state.take(
-        kafka::ListPartitionReassignmentsResponse{.topics = {{"t", {{.adding_replicas = {2}}}}}});
+        kafka::admin::Reassignments{{{"t", kafka::PartitionId(0)}, {.adding_replicas = {2}}}});
     REQUIRE(show(show_partitions)["partitions"]["items"][1]["copied"].is_null());
     disk(2, 40, 500);
     const json rows = show(show_partitions)["partitions"]["items"];
     REQUIRE(rows[0]["topic"] == "u");
     REQUIRE(rows[1]["copied"] == 40);
+}
+
+TEST_CASE_METHOD(Cluster, "A disk is critical at the reserve that its broker reports") {
+    state.take(1, admin::LogDirectories{{"/d", admin::LogDirectory{1000, 500, 500, {}}}}, now);
+    REQUIRE(problems().contains("refuses producers at its reserve of 500"));
 }
 
 TEST_CASE("A trend needs known points, and periodic commits are steady") {

@@ -41,18 +41,19 @@ TEST_CASE("Problems name the broker and the partitions, but not a replica that i
         all ==
         "!The partition c-0 has no leader.Broker 2 is down.The partition b-0 has a replica out of sync.");
     state.take(
-        kafka::ListPartitionReassignmentsResponse{.topics = {{"b", {{.adding_replicas = {2}}}}}});
+        kafka::admin::Reassignments{{{"b", kafka::PartitionId(0)}, {.adding_replicas = {2}}}});
     REQUIRE(state.totals().under_replicated == 0);
     REQUIRE(state.totals().moving == 1);
 }
 
 TEST_CASE("Rates and lag follow the end offsets, and a history has a bound") {
     ClusterState state = three_topics();
-    state.take(1, kafka::ListGroupsResponse{.groups = {{.group_id = "g"}}});
+    state.take(1, kafka::admin::ListedGroups{{.group_id = "g"}});
     state.groups["g"].positions[{"a", kafka::PartitionId(0)}] = {40};
     for (const std::int64_t second : {1, 3}) {
-        state.take_offsets({.topics = {{"a", {{.offset = 100 * second}}}}}, OffsetKind::end,
-                           {second * 1s});
+        state.take_offsets(
+            {{{"a", kafka::PartitionId(0)}, kafka::admin::FoundOffset{.offset = 100 * second}}},
+            OffsetKind::end, {second * 1s});
         state.record({second});
     }
     REQUIRE(state.history.record_rate == Series{-1, 100});
