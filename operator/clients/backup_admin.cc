@@ -1,10 +1,9 @@
 #include "operator/clients/backup_admin.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/backup_terms.h"
-#include "lib/kafka/features.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::server {
@@ -20,24 +19,6 @@ std::optional<WallTime> known_time(std::int64_t millis) {
     return millis < 0 ? std::nullopt : std::optional(WallTime{millis});
 }
 
-struct BackupQuestion {
-    std::move_only_function<void(std::optional<BackupView>)> then;  // null once it has been called
-    runtime::TimerId timer = runtime::TimerId::none;
-
-    void finish(runtime::Loop& loop, std::optional<BackupView> view) {
-        if (auto callback = std::exchange(then, nullptr)) {
-            loop.cancel(timer);
-            callback(std::move(view));
-        }
-    }
-};
-
-// The client would repeat other errors too, and lose their messages.
-kafka::ErrorCode wrong_controller(const kafka::RunBackupCommandResponse& response) {
-    const kafka::ErrorCode code = kafka::top_error(response);
-    return code == kafka::ErrorCode::not_controller ? code : kafka::ErrorCode::none;
-}
-
 // The controller answers after a second at most, and the pass waits meanwhile.
 void poll_backup_command(const std::shared_ptr<TopicLink>& link,
                          const kafka::RunBackupCommandRequest& request, int polls_left,
@@ -45,11 +26,10 @@ void poll_backup_command(const std::shared_ptr<TopicLink>& link,
     auto take = [link, next = request, polls_left, then = std::move(then)](
                     const Result<kafka::RunBackupCommandResponse>& response) mutable {
         if (!response) {
-            then({.refusal = response.error().message, .is_passing = true});
-        } else if (const kafka::ErrorCode code = kafka::top_error(*response);
-                   code != kafka::ErrorCode::none) {
-            then({.refusal = response->error_message.value_or(std::string(message_of(code))),
-                  .is_passing = code == kafka::ErrorCode::request_timed_out});
+            const kafka::ErrorCode code = kafka::admin::refusal_of(response);
+            then({.refusal = response.error().message,
+                  .is_passing = code == kafka::ErrorCode::none ||
+                                code == kafka::ErrorCode::request_timed_out});
         } else if (response->ticket == 0 || polls_left == 0) {
             then({.id = response->restore_id, .ticket = response->ticket});
         } else {
@@ -57,10 +37,7 @@ void poll_backup_command(const std::shared_ptr<TopicLink>& link,
             poll_backup_command(link, next, polls_left - 1, std::move(then));
         }
     };
-    // A ticket is of no use with another controller.
-    link->client().call<kafka::RunBackupCommandRequest>(
-        kafka::TheController{}, request, std::move(take),
-        {.error_of = wrong_controller, .retries_most = 0});
+    kafka::admin::run_backup_command(request).retries(0).send(link->client(), std::move(take));
 }
 
 }  // namespace
@@ -80,7 +57,7 @@ BackupView backup_view_of(const kafka::DescribeBackupResponse& response) {
         if (restore.topic.empty() && (!view.restore || restore.id > view.restore->id)) {
             view.restore = {.id = restore.id,
                             .source = restore.source,
-                            .state = restore.state,
+                            .state = kafka::restore_state_of(restore.state),
                             .problem = restore.problem,
                             .cut = known_number(restore.cut.number),
                             .time = known_time(restore.cut.time_ms),
@@ -103,13 +80,14 @@ void add_member_backup(const nlohmann::json& answer, std::optional<BackupView>& 
         all.problem = kube::text_at(answer, {"problem"});
     }
     // Only the member that was elected reads the bucket.
-    const std::string state = kube::text_at(answer, {"restore", "state"});
+    const std::string word = kube::text_at(answer, {"restore", "state"});
+    const auto state =
+        word == "reading" ? kafka::RestoreState::copying : kafka::restore_state_of(word);
     const std::optional<WallTime> time =
         known_time(kube::number_at(answer, {"restore", "snapshot_ms"}, -1));
-    if (state == "failed" || state == "reading" || time) {
-        namespace terms = kafka::restore_state;
+    if (state == kafka::RestoreState::failed || state == kafka::RestoreState::copying || time) {
         all.restore = {.source = kube::text_at(answer, {"restore", "from"}),
-                       .state = state == "reading" ? std::string(terms::kCopying) : state,
+                       .state = state,
                        .problem = kube::text_at(answer, {"restore", "problem"}),
                        .time = time};
     }
@@ -118,35 +96,14 @@ void add_member_backup(const nlohmann::json& answer, std::optional<BackupView>& 
 void describe_backup(runtime::Loop& loop, const std::shared_ptr<TopicLink>& link,
                      std::move_only_function<void(std::optional<BackupView>)> then) {
     constexpr Duration kPatience = 2s;
-    const auto question = std::make_shared<BackupQuestion>(std::move(then));
-    question->timer = loop.run_after(kPatience, [&loop, weak = std::weak_ptr(question)] {
-        if (const auto waiting = weak.lock()) {
-            waiting->finish(loop, std::nullopt);
+    auto take = [link, then = std::move(then)](const auto& described) mutable {
+        if (!described && described.error().code == Errc::unsupported) {
+            return then(BackupView{.is_supported = false});
         }
-    });
-    auto take = [&loop, link, question](const Result<kafka::DescribeBackupResponse>& response) {
-        question->finish(loop, response && response->error_code == 0
-                                   ? std::optional(backup_view_of(*response))
-                                   : std::nullopt);
+        then(described ? std::optional(backup_view_of(*described)) : std::nullopt);
     };
-    // A broker without backups would close the connection, which other requests share.
-    auto check = [&loop, link, question, take](const Result<kafka::ApiVersionsResponse>& response) {
-        const auto is_backup = [](const auto& feature) {
-            return feature.name == kafka::info_of(kafka::Feature::backup).name;
-        };
-        if (!response) {
-            question->finish(loop, std::nullopt);
-        } else if (std::ranges::none_of(response->supported_features, is_backup)) {
-            question->finish(loop, BackupView{.is_supported = false});
-        } else {
-            link->client().call<kafka::DescribeBackupRequest>(kafka::TheController{}, {}, take,
-                                                              {.retries_most = 2});
-        }
-    };
-    link->client().call<kafka::ApiVersionsRequest>(
-        kafka::TheController{},
-        {.client_software_name = "millrace", .client_software_version = "1"}, std::move(check),
-        {.retries_most = 2});
+    kafka::admin::describe_backup().retries(2).send_within(kPatience, loop, link->client(),
+                                                           std::move(take));
 }
 
 kafka::RunBackupCommandRequest restore_request(const api::RestoreFrom& from) {

@@ -4,8 +4,8 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/backup_terms.h"
-#include "lib/kafka/configs.h"
 #include "lib/rebalance/admin.h"
 #include "operator/clients/backup_admin.h"
 
@@ -185,29 +185,25 @@ class Round : public std::enable_shared_from_this<Round> {
                          const std::set<kafka::Feature>& lowered_own) {
         constexpr std::int8_t kUpgrade = 1;
         constexpr std::int8_t kSafeDowngrade = 2;
-        kafka::UpdateFeaturesRequest request{.timeout_ms = 3'000};
+        constexpr std::int32_t kTimeoutMs = 3'000;
+        std::vector<kafka::admin::FeatureUpdate> updates;
         for (const kafka::FeatureInfo& info : kafka::kFeatures) {
             if (kafka::is_own_feature(info.feature) && !lowered_own.contains(info.feature)) {
                 continue;
             }
-            request.feature_updates.push_back(
-                {.feature = std::string(info.name),
-                 .max_version_level = levels.of(info.feature),
-                 .upgrade_type = levels.is_any_raised() ? kUpgrade : kSafeDowngrade});
+            updates.push_back({.feature = std::string(info.name),
+                               .max_version_level = levels.of(info.feature),
+                               .upgrade_type = levels.is_any_raised() ? kUpgrade : kSafeDowngrade});
         }
-        auto take = [self =
-                         shared_from_this()](const Result<kafka::UpdateFeaturesResponse>& answer) {
-            if (answer) {
-                self->x_answers.features =
-                    answer->error_code == 0
-                        ? ""
-                        : answer->error_message.value_or(
-                              std::string(name_of(kafka::error_from_wire(answer->error_code))));
+        auto take = [self = shared_from_this()](const Status& updated) {
+            const bool is_answer =
+                updated || kafka::admin::refusal_of(updated) != kafka::ErrorCode::none;
+            if (is_answer) {
+                self->x_answers.features = updated ? "" : updated.error().message;
             }
-            self->end_one(answer ? Status() : fail(answer.error()));
+            self->end_one(is_answer ? Status() : updated);
         };
-        x_link->client().call<kafka::UpdateFeaturesRequest>(
-            kafka::TheController{}, std::move(request), std::move(take), {.versions = {2, 2}});
+        kafka::admin::update_features_together(updates, kTimeoutMs).send(x_link->client(), take);
     }
 
     std::shared_ptr<TopicLink> x_link;

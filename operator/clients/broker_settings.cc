@@ -1,10 +1,12 @@
 #include "operator/clients/broker_settings.h"
 
-#include "lib/kafka/configs.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/runtime/count_down.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
+namespace admin = kafka::admin;
 using reconcile::SettingLayers;
 
 // The numbers are those of DescribeConfigs. Null for a source that brokers' settings do not have.
@@ -27,9 +29,9 @@ std::optional<std::string>* layer_of(SettingLayers& layers, std::int8_t source) 
     }
 }
 
-reconcile::BrokerSettings settings_in(const kafka::DescribeConfigsResponseResource& resource) {
+reconcile::BrokerSettings settings_in(const std::vector<admin::ConfigEntry>& entries) {
     reconcile::BrokerSettings settings;
-    for (const auto& entry : resource.configs) {
+    for (const auto& entry : entries) {
         SettingLayers& layers = settings[entry.name];
         layers.type = static_cast<reconcile::SettingType>(entry.config_type);
         layers.is_read_only = entry.read_only;
@@ -43,56 +45,27 @@ reconcile::BrokerSettings settings_in(const kafka::DescribeConfigsResponseResour
     return settings;
 }
 
-struct Descriptions {
-    std::move_only_function<void(SettingsByBroker)> then;  // null once it has been called
-    std::size_t open = 0;
-    SettingsByBroker found{};
-    runtime::TimerId timer = runtime::TimerId::none;
-
-    void finish() {
-        if (auto callback = std::exchange(then, nullptr)) {
-            callback(std::move(found));
-        }
-    }
-};
-
 }  // namespace
 
 void describe_brokers(runtime::Loop& loop, const std::shared_ptr<TopicLink>& link,
                       const reconcile::NodeIds& brokers,
                       std::move_only_function<void(SettingsByBroker)> then) {
     constexpr Duration kPatience = 2s;
-    constexpr std::int8_t kBrokerType = 4;
     constexpr std::int16_t kTypesSince = 3;  // the version of DescribeConfigs
-    const auto all = std::make_shared<Descriptions>(std::move(then), brokers.size());
-    all->timer = loop.run_after(kPatience, [weak = std::weak_ptr(all)] {
-        if (const auto waiting = weak.lock()) {
-            waiting->finish();
-        }
-    });
+    const auto found = std::make_shared<SettingsByBroker>();
+    runtime::CountDown open;
     for (const std::int64_t id : brokers) {
-        auto take = [&loop, link, all, id](const Result<kafka::DescribeConfigsResponse>& response) {
-            if (!all->then) {
-                return;
+        auto take = [link, found, id, done = open.add()](Result<admin::Configs> configs) {
+            if (const auto entries = admin::only(std::move(configs))) {
+                (*found)[id] = settings_in(*entries);
             }
-            if (response && response->results.size() == 1 && response->results[0].error_code == 0) {
-                all->found[id] = settings_in(response->results[0]);
-            }
-            if (--all->open == 0) {
-                loop.cancel(all->timer);
-                all->finish();
-            }
+            done();
         };
-        link->client().call<kafka::DescribeConfigsRequest>(
-            kafka::BrokerId(static_cast<std::int32_t>(id)),
-            {.resources = {{.resource_type = kBrokerType,
-                            .resource_name = std::to_string(id),
-                            .configuration_keys = std::nullopt}},
-             .include_synonyms = true},
-            std::move(take),
-            {.versions = {kTypesSince, kafka::DescribeConfigsRequest::kMaxVersion},
-             .retries_most = 2});
+        const admin::ConfigQuery query{{admin::ConfigType::broker, std::to_string(id)}};
+        auto call = admin::describe_configs({query}, true).since(kTypesSince).retries(2);
+        std::move(call).send_within(kPatience, loop, link->client(), std::move(take));
     }
+    std::move(open).wait([found, then = std::move(then)]() mutable { then(std::move(*found)); });
 }
 
 }  // namespace millrace::kube_operator::server

@@ -1,64 +1,50 @@
 #include "operator/clients/topic_link.h"
 
 #include <algorithm>
-#include <span>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/admin/link_admin.h"
-#include "lib/kafka/configs.h"
-#include "lib/kafka/metadata.h"
-#include "lib/kafka/topics.h"
+#include "lib/kafka/admin/topics.h"
+#include "lib/kafka/client/metadata_request.h"
 #include "lib/runtime/version.h"
 #include "lib/tls/network.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
+namespace admin = kafka::admin;
 using kafka::ErrorCode;
 using reconcile::ObservedTopic;
 
-constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kBrokerResource = 4;
 constexpr std::int8_t kSetForTopic =
     1;  // config_source of a value that was set for the topic itself
-constexpr std::int8_t kOperationSet = 0;
-constexpr std::int8_t kOperationDelete = 1;
 constexpr std::int32_t kTimeoutMillis = 8000;
 // Each request costs the coordinators several syncs, however few topics it has.
 constexpr Duration kBetweenCreations = 250ms;
 
-std::unexpected<TopicRefusal> unreachable(const Error& error) {
-    return std::unexpected(TopicRefusal{true, "ClusterUnreachable", error.message});
+std::unexpected<TopicRefusal> refused(const Error& error) {
+    const ErrorCode code = admin::refusal_of(error);
+    const bool is_unanswered = code == ErrorCode::none;
+    return std::unexpected(TopicRefusal{
+        is_unanswered, is_unanswered ? "ClusterUnreachable" : reason_of(code), error.message});
 }
 
-std::unexpected<TopicRefusal> refused(ErrorCode code, const std::optional<std::string>& message) {
-    const bool has_message = message && !message->empty();
-    return std::unexpected(TopicRefusal{false, reason_of(code),
-                                        has_message ? *message : std::string(message_of(code))});
-}
-
-// The error of the one topic that was asked about.
-template <class Items>
-std::expected<void, TopicRefusal> topic_verdict(const Items& items,
-                                                ErrorCode accepted = ErrorCode::none) {
-    if (items.empty()) {
-        return refused(ErrorCode::unknown_server_error, "the broker said nothing about the topic");
-    }
-    const ErrorCode code = kafka::error_from_wire(items.front().error_code);
-    if (code == ErrorCode::none || code == accepted) {
+std::expected<void, TopicRefusal> verdict_on(const auto& result,
+                                             std::optional<ErrorCode> accepted) {
+    if (result || admin::refusal_of(result) == accepted) {
         return {};
     }
-    return refused(code, items.front().error_message);
+    return refused(result.error());
 }
 
-// The item of a response that is about a topic; empty when there is none.
-template <class Item, class Name>
-std::span<const Item> about(const std::vector<Item>& items, const std::string& topic,
-                            Name Item::* name) {
-    const auto found =
-        std::ranges::find_if(items, [&](const Item& item) { return item.*name == topic; });
-    return {found, found == items.end() ? found : found + 1};
+// The callback of a call about one item.
+auto telling(TopicLink::Callback<void> then, std::optional<ErrorCode> accepted = {}) {
+    return [then = std::move(then), accepted](auto results) mutable {
+        then(verdict_on(admin::only(std::move(results)), accepted));
+    };
 }
 
 // The items at the front that go into one request, which names no topic twice.
@@ -72,17 +58,6 @@ std::vector<Item> take_batch(std::deque<Item>& waiting) {
         waiting.pop_front();
     }
     return batch;
-}
-
-// Makes the client look for the controller again when the broker asked is none.
-template <class Items>
-ErrorCode controller_error(const Items& items) {
-    for (const auto& item : items) {
-        if (kafka::error_from_wire(item.error_code) == ErrorCode::not_controller) {
-            return ErrorCode::not_controller;
-        }
-    }
-    return ErrorCode::none;
 }
 
 ObservedTopic observed_of(const kafka::MetadataResponseTopic& topic) {
@@ -100,26 +75,23 @@ ObservedTopic observed_of(const kafka::MetadataResponseTopic& topic) {
 
 TopicLink::Observation find_topic(const kafka::MetadataResponse& response,
                                   const std::string& topic) {
-    const auto found = about(response.topics, topic, &kafka::MetadataResponseTopic::name);
-    const ErrorCode code = found.empty() ? ErrorCode::unknown_topic_or_partition
-                                         : kafka::error_from_wire(found.front().error_code);
-    if (code == ErrorCode::unknown_topic_or_partition) {
+    const auto* const found = find_by(response.topics, topic, &kafka::MetadataResponseTopic::name);
+    if (found == nullptr || kafka::top_error(*found) == ErrorCode::unknown_topic_or_partition) {
         return std::nullopt;
     }
-    if (code != ErrorCode::none) {
-        return refused(code, std::nullopt);
+    if (const Status described = admin::check_code(found->error_code); !described) {
+        return refused(described.error());
     }
-    return observed_of(found.front());
+    return observed_of(*found);
 }
 
-TopicLink::Observation with_config(const kafka::DescribeConfigsResponse& response,
-                                   const std::string& topic, ObservedTopic observed) {
-    const auto found =
-        about(response.results, topic, &kafka::DescribeConfigsResponseResource::resource_name);
-    if (const auto verdict = topic_verdict(found); !verdict) {
-        return std::unexpected(verdict.error());
+TopicLink::Observation with_config(const Result<admin::Configs>& configs, const std::string& topic,
+                                   ObservedTopic observed) {
+    const auto entries = admin::result_for({.name = topic}, configs);
+    if (!entries) {
+        return refused(entries.error());
     }
-    for (const auto& entry : found.front().configs) {
+    for (const auto& entry : *entries) {
         if (entry.config_source == kSetForTopic) {
             observed.config[entry.name] = entry.value.value_or("");
             observed.types[entry.name] = static_cast<reconcile::SettingType>(entry.config_type);
@@ -128,24 +100,11 @@ TopicLink::Observation with_config(const kafka::DescribeConfigsResponse& respons
     return observed;
 }
 
-void alter(kafka::ClusterClient& client, const kafka::Target& target, std::int8_t type,
-           const std::string& name, const reconcile::SettingsChange& change,
-           TopicLink::Callback<void> then) {
-    kafka::IncrementalAlterConfigsRequest request;
-    kafka::IncrementalAlterConfigsRequestResource& resource = request.resources.emplace_back();
-    resource.resource_type = type;
-    resource.resource_name = name;
-    for (const auto& [key, value] : change) {
-        resource.configs.emplace_back() = {
-            .name = key,
-            .config_operation = value ? kOperationSet : kOperationDelete,
-            .value = value};
-    }
-    client.call<kafka::IncrementalAlterConfigsRequest>(
-        target, std::move(request), [then = std::move(then)](const auto& response) mutable {
-            response ? then(topic_verdict(response->responses))
-                     : then(unreachable(response.error()));
-        });
+// The controller reads its own writes, so it gets all that is not about one broker.
+auto altering(const admin::ConfigOwner& owner, const reconcile::SettingsChange& change) {
+    const bool is_own = std::holds_alternative<kafka::BrokerId>(owner.target());
+    return admin::alter_configs({{owner, {change.begin(), change.end()}}})
+        .to(is_own ? owner.target() : kafka::TheController{});
 }
 
 kafka::ClusterClientOptions client_options() {
@@ -218,50 +177,39 @@ void TopicLink::look_at_next() {
         return;
     }
     std::vector<Look> looks = take_batch(x_looks);
-    kafka::MetadataRequest request;
-    request.topics.emplace();
-    for (const Look& look : looks) {
-        request.topics->emplace_back().name = look.name;
-    }
-    request.allow_auto_topic_creation = false;
+    auto request = kafka::metadata_request(to_vector<std::string>(looks, &Look::name));
     x_client.call<kafka::MetadataRequest>(
         kafka::TheController{}, std::move(request),
         [self = shared_from_this(), looks = std::move(looks)](const auto& response) mutable {
             for (Look& look : looks) {
                 look.found = response ? find_topic(*response, look.name)
-                                      : Observation(unreachable(response.error()));
+                                      : Observation(refused(response.error()));
             }
             self->read_configs(std::move(looks));
         });
 }
 
 void TopicLink::read_configs(std::vector<Look> looks) {
-    kafka::DescribeConfigsRequest request;
+    std::vector<admin::ConfigQuery> queries;
     for (const Look& look : looks) {
         if (look.found && *look.found) {
-            kafka::DescribeConfigsRequestResource& resource = request.resources.emplace_back();
-            resource.resource_type = kTopicResource;
-            resource.resource_name = look.name;
-            resource.configuration_keys = std::nullopt;
+            queries.push_back({{.name = look.name}});
         }
     }
-    if (request.resources.empty()) {
+    if (queries.empty()) {
         end_looks(std::move(looks));
         return;
     }
-    x_client.call<kafka::DescribeConfigsRequest>(
-        kafka::TheController{}, std::move(request),
-        [self = shared_from_this(), looks = std::move(looks)](const auto& response) mutable {
-            for (Look& look : looks) {
-                if (look.found && *look.found) {
-                    look.found = response ? with_config(*response, look.name, **look.found)
-                                          : Observation(unreachable(response.error()));
-                }
+    auto take = [self = shared_from_this(),
+                 looks = std::move(looks)](const auto& response) mutable {
+        for (Look& look : looks) {
+            if (look.found && *look.found) {
+                look.found = with_config(response, look.name, **look.found);
             }
-            self->end_looks(std::move(looks));
-        },
-        // Whether an entry was set for the topic itself is told from version 1 on.
-        {.versions = {1, kafka::DescribeConfigsRequest::kMaxVersion}});
+        }
+        self->end_looks(std::move(looks));
+    };
+    admin::describe_configs(queries).to(kafka::TheController{}).send(x_client, std::move(take));
 }
 
 // What the callbacks ask for goes into one request.
@@ -283,10 +231,9 @@ void TopicLink::create_next() {
         return;
     }
     std::vector<Creation> batch = take_batch(x_creations);
-    kafka::CreateTopicsRequest request;
-    request.timeout_ms = kTimeoutMillis;
+    std::vector<admin::NewTopic> topics;
     for (const Creation& topic : batch) {
-        kafka::CreateTopicsRequestTopic& wanted = request.topics.emplace_back();
+        admin::NewTopic& wanted = topics.emplace_back();
         wanted.name = topic.name;
         wanted.num_partitions = static_cast<std::int32_t>(topic.partitions);
         wanted.replication_factor = static_cast<std::int16_t>(topic.replicas);
@@ -294,71 +241,45 @@ void TopicLink::create_next() {
             wanted.configs.emplace_back() = {.name = key, .value = value};
         }
     }
-    x_client.call<kafka::CreateTopicsRequest>(
-        kafka::TheController{}, std::move(request),
-        [self = shared_from_this(), batch = std::move(batch)](const auto& response) mutable {
-            for (Creation& topic : batch) {
-                response ? topic.then(topic_verdict(about(response->topics, topic.name,
-                                                          &kafka::CreateTopicsResponseTopic::name),
-                                                    ErrorCode::topic_already_exists))
-                         : topic.then(unreachable(response.error()));
-            }
-            const bool is_full = self->x_creations.size() >= kBatchMax;
-            self->x_loop.run_after(is_full ? Duration() : kBetweenCreations,
-                                   [weak = self->weak_from_this()] {
-                                       if (const auto link = weak.lock()) {
-                                           link->x_is_creating = false;
-                                           link->create_next();
-                                       }
-                                   });
-        },
-        // The cluster's defaults for counts can be asked for from version 4 on (KIP-464).
-        {.versions = {4, kafka::CreateTopicsRequest::kMaxVersion},
-         .error_of = [](const auto& response) { return controller_error(response.topics); }});
+    auto take = [self = shared_from_this(),
+                 batch = std::move(batch)](const auto& response) mutable {
+        for (Creation& topic : batch) {
+            topic.then(verdict_on(admin::result_for(topic.name, response),
+                                  ErrorCode::topic_already_exists));
+        }
+        const bool is_full = self->x_creations.size() >= kBatchMax;
+        self->x_loop.run_after(is_full ? Duration() : kBetweenCreations,
+                               [weak = self->weak_from_this()] {
+                                   if (const auto link = weak.lock()) {
+                                       link->x_is_creating = false;
+                                       link->create_next();
+                                   }
+                               });
+    };
+    // The cluster's defaults for counts can be asked for from version 4 on (KIP-464).
+    admin::create_topics(std::move(topics), kTimeoutMillis)
+        .since(4)
+        .send(x_client, std::move(take));
 }
 
 void TopicLink::add_partitions(const reconcile::AddPartitions& change, Callback<void> then) {
-    kafka::CreatePartitionsRequest request;
-    request.timeout_ms = kTimeoutMillis;
-    kafka::CreatePartitionsRequestTopic& wanted = request.topics.emplace_back();
-    wanted.name = change.name;
-    wanted.count = static_cast<std::int32_t>(change.total);
-    wanted.assignments = std::nullopt;
-    x_client.call<kafka::CreatePartitionsRequest>(
-        kafka::TheController{}, std::move(request),
-        [then = std::move(then)](const auto& response) mutable {
-            response ? then(topic_verdict(response->results)) : then(unreachable(response.error()));
-        },
-        {.error_of = [](const auto& response) { return controller_error(response.results); }});
+    const admin::MorePartitions wanted{change.name, static_cast<std::int32_t>(change.total), {}};
+    admin::create_partitions({wanted}, kTimeoutMillis).send(x_client, telling(std::move(then)));
 }
 
 void TopicLink::alter_config(const reconcile::AlterTopicConfig& change, Callback<void> then) {
-    alter(x_client, kafka::TheController{}, kTopicResource, change.name, change.changes,
-          std::move(then));
+    altering({.name = change.name}, change.changes).send(x_client, telling(std::move(then)));
 }
 
 void TopicLink::alter_broker_config(std::optional<std::int64_t> broker,
                                     const reconcile::SettingsChange& change, Callback<void> then) {
-    alter(x_client,
-          broker ? kafka::Target(kafka::BrokerId(static_cast<std::int32_t>(*broker)))
-                 : kafka::Target(kafka::TheController{}),
-          kBrokerResource, broker ? std::to_string(*broker) : "", change, std::move(then));
+    altering({admin::ConfigType::broker, broker ? std::to_string(*broker) : ""}, change)
+        .send(x_client, telling(std::move(then)));
 }
 
 void TopicLink::remove(const reconcile::DeleteTopic& topic, Callback<void> then) {
-    constexpr std::int16_t kNamesUpTo = 5;  // later versions name topics in another way
-    kafka::DeleteTopicsRequest request;
-    request.topic_names = {topic.name};
-    request.timeout_ms = kTimeoutMillis;
-    x_client.call<kafka::DeleteTopicsRequest>(
-        kafka::TheController{}, std::move(request),
-        [then = std::move(then)](const auto& response) mutable {
-            response
-                ? then(topic_verdict(response->responses, ErrorCode::unknown_topic_or_partition))
-                : then(unreachable(response.error()));
-        },
-        {.versions = {kafka::DeleteTopicsRequest::kMinVersion, kNamesUpTo},
-         .error_of = [](const auto& response) { return controller_error(response.responses); }});
+    admin::delete_topics({topic.name}, kTimeoutMillis)
+        .send(x_client, telling(std::move(then), ErrorCode::unknown_topic_or_partition));
 }
 
 Result<std::unique_ptr<runtime::Network>> secure_network(const runtime::Runtime& runtime,

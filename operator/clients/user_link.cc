@@ -1,206 +1,88 @@
 #include "operator/clients/user_link.h"
 
-#include <fmt/format.h>
-
-#include <deque>
-
-#include "lib/kafka/acl.h"
-#include "lib/kafka/configs.h"
-#include "lib/kafka/security.h"
+#include "lib/base/collections.h"
+#include "lib/kafka/admin/sequence.h"
+#include "lib/kafka/admin/users.h"
 #include "lib/sasl/scram.h"
 
 namespace millrace::kube_operator::server {
 namespace {
 
+namespace admin = kafka::admin;
 using kafka::ErrorCode;
 using reconcile::UserAcl;
-
-constexpr std::string_view kUserEntity = "user";
 
 const sasl::ScramKind& scram(bool is_sha_256) {
     return *sasl::find_scram(is_sha_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
 }
 
-template <class Word>
-std::int8_t code_of(const std::string& name) {
-    return static_cast<std::int8_t>(kafka::acl_word<Word>(name));
-}
-
-template <class Word>
-std::string name_of_code(std::int8_t code) {
-    return std::string(kafka::pascal_name(kafka::acl_word<Word>(code)));
-}
-
-template <class Answer>
-Status answer_status(const Answer& answer, ErrorCode accepted = ErrorCode::none) {
-    const ErrorCode code = kafka::error_from_wire(answer.error_code);
-    if (code == ErrorCode::none || code == accepted) {
+// Puts the name of its code before the message of a refusal.
+Status named_refusal(const auto& result, std::optional<ErrorCode> accepted = {}) {
+    const ErrorCode code = admin::refusal_of(result);
+    if (result || code == accepted) {
         return {};
     }
-    return fail(Errc::invalid_argument,
-                fmt::format("{}: {}", name_of(code),
-                            answer.error_message.value_or(std::string(message_of(code)))));
+    const Status failure = fail(result.error());
+    return code == ErrorCode::none ? failure : with_context(name_of(code), failure);
 }
 
-template <class Answers>
-Status judge_all(const Answers& answers, ErrorCode accepted = ErrorCode::none) {
-    for (const auto& answer : answers) {
-        TRY(answer_status(answer, accepted));
-    }
-    return {};
+Result<AllAcls> acls_of(const Result<admin::Acls>& described) {
+    TRY(named_refusal(described, ErrorCode::security_disabled));
+    const auto word = [](auto value) { return std::string(kafka::pascal_name(value)); };
+    const auto in_words = [word](const kafka::AclBinding& acl) -> UserAcl {
+        return {word(acl.pattern.type), acl.pattern.name,          word(acl.pattern.pattern_type),
+                acl.entry.host,         word(acl.entry.operation), word(acl.entry.permission)};
+    };
+    return described ? AllAcls(to_set<UserAcl>(*described, in_words)) : AllAcls();
 }
 
-// Requests that are sent one after the other, until one fails.
-class Calls : public std::enable_shared_from_this<Calls> {
- public:
-    Calls(kafka::ClusterClient& client, std::move_only_function<void(Status)> done)
-        : x_client(client), x_done(std::move(done)) {}
-
-    // take judges the response.
-    template <class Request, class Take>
-    void add(Request request, Take take) {
-        x_steps.emplace_back([this, request = std::move(request), take]() mutable {
-            x_client.call<Request>(kafka::TheController{}, std::move(request),
-                                   [self = shared_from_this(), take](const auto& response) {
-                                       const Status taken =
-                                           response ? take(*response) : fail(response.error());
-                                       taken ? self->next() : self->x_done(taken);
-                                   });
-        });
-    }
-
-    void next() {
-        if (x_steps.empty()) {
-            x_done({});
-            return;
-        }
-        auto step = std::move(x_steps.front());
-        x_steps.pop_front();
-        step();
-    }
-
- private:
-    kafka::ClusterClient& x_client;
-    std::move_only_function<void(Status)> x_done;
-    std::deque<std::move_only_function<void()>> x_steps;
-};
-
-std::set<UserAcl> acls_of(const kafka::DescribeAclsResponse& response) {
-    std::set<UserAcl> acls;
-    for (const auto& resource : response.resources) {
-        for (const auto& acl : resource.acls) {
-            acls.insert({name_of_code<kafka::ResourceType>(resource.resource_type),
-                         resource.resource_name,
-                         name_of_code<kafka::PatternType>(resource.pattern_type), acl.host,
-                         name_of_code<kafka::AclOperation>(acl.operation),
-                         name_of_code<kafka::AclPermission>(acl.permission_type)});
-        }
-    }
-    return acls;
-}
-
-void change_acls(Calls& calls, const std::string& principal,
-                 const reconcile::UserChanges& changes) {
-    kafka::CreateAclsRequest create;
-    for (const UserAcl& acl : changes.added) {
-        create.creations.push_back(
-            {.resource_type = code_of<kafka::ResourceType>(acl.resource_type),
-             .resource_name = acl.resource_name,
-             .resource_pattern_type = code_of<kafka::PatternType>(acl.pattern_type),
-             .principal = principal,
-             .host = acl.host,
-             .operation = code_of<kafka::AclOperation>(acl.operation),
-             .permission_type = code_of<kafka::AclPermission>(acl.permission)});
-    }
-    kafka::DeleteAclsRequest remove;
-    for (const UserAcl& acl : changes.removed) {
-        remove.filters.push_back(
-            {.resource_type_filter = code_of<kafka::ResourceType>(acl.resource_type),
-             .resource_name_filter = acl.resource_name,
-             .pattern_type_filter = code_of<kafka::PatternType>(acl.pattern_type),
-             .principal_filter = principal,
-             .host_filter = acl.host,
-             .operation = code_of<kafka::AclOperation>(acl.operation),
-             .permission_type = code_of<kafka::AclPermission>(acl.permission)});
-    }
-    if (!changes.added.empty()) {
-        calls.add(std::move(create), [](const auto& answer) { return judge_all(answer.results); });
-    }
-    if (!changes.removed.empty()) {
-        calls.add(std::move(remove), [](const auto& answer) -> Status {
-            for (const auto& result : answer.filter_results) {
-                TRY(answer_status(result));
-                TRY(judge_all(result.matching_acls));
-            }
-            return {};
-        });
-    }
-}
-
-// principal: none for all.
-kafka::DescribeAclsRequest acls_request(std::optional<std::string> principal) {
-    kafka::DescribeAclsRequest acls;
-    acls.resource_type_filter = code_of<kafka::ResourceType>("Any");
-    acls.resource_name_filter = std::nullopt;
-    acls.pattern_type_filter = code_of<kafka::PatternType>("Any");
-    acls.principal_filter = std::move(principal);
-    acls.host_filter = std::nullopt;
-    acls.operation = code_of<kafka::AclOperation>("Any");
-    acls.permission_type = code_of<kafka::AclPermission>("Any");
-    return acls;
+kafka::AclBinding binding_for(const std::string& username, const UserAcl& acl) {
+    return {{kafka::acl_word<kafka::ResourceType>(acl.resource_type),
+             kafka::acl_word<kafka::PatternType>(acl.pattern_type), acl.resource_name},
+            {"User:" + username, acl.host, kafka::acl_word<kafka::AclOperation>(acl.operation),
+             kafka::acl_word<kafka::AclPermission>(acl.permission)}};
 }
 
 }  // namespace
 
 void observe_all_acls(kafka::ClusterClient& client,
                       std::move_only_function<void(Result<AllAcls>)> then) {
-    client.call<kafka::DescribeAclsRequest>(
-        kafka::TheController{}, acls_request(std::nullopt),
-        [then = std::move(then)](const auto& answer) mutable {
-            const Status status = answer ? answer_status(*answer, ErrorCode::security_disabled)
-                                         : fail(answer.error());
-            status ? then(answer->error_code == 0 ? AllAcls(acls_of(*answer)) : AllAcls())
-                   : then(fail(status.error()));
-        });
+    auto take = [then = std::move(then)](const auto& acls) mutable { then(acls_of(acls)); };
+    admin::describe_acls().to(kafka::TheController{}).send(client, std::move(take));
 }
 
 void observe_user(kafka::ClusterClient& client, const std::string& username,
                   std::move_only_function<void(Result<reconcile::ObservedUser>)> then) {
     const auto seen = std::make_shared<reconcile::ObservedUser>();
-    const auto calls =
-        std::make_shared<Calls>(client, [seen, then = std::move(then)](const Status& end) mutable {
+    const auto calls = std::make_shared<admin::Sequence>(
+        client, [seen, then = std::move(then)](const Status& end) mutable {
             end ? then(std::move(*seen)) : then(fail(end.error()));
         });
-    calls->add(acls_request("User:" + username), [seen](const auto& answer) {
-        if (kafka::error_from_wire(answer.error_code) == ErrorCode::none) {
-            seen->acls = acls_of(answer);
-        }
-        return answer_status(answer, ErrorCode::security_disabled);
+    const auto add = [&calls](auto call, auto take) {
+        calls->add(std::move(call).to(kafka::TheController{}), take);
+    };
+    add(admin::describe_acls({.principal = "User:" + username}), [seen](const auto& got) -> Status {
+        seen->acls = TRY(acls_of(got));
+        return {};
     });
-    kafka::DescribeClientQuotasRequest quotas;
-    quotas.components.push_back(
-        {.entity_type = std::string(kUserEntity), .match_type = 0, .match = username});
-    quotas.strict = true;
-    calls->add(std::move(quotas), [seen](const auto& answer) {
-        if (answer.entries && !answer.entries->empty()) {
-            for (const auto& value : answer.entries->front().values) {
+    add(admin::describe_quotas({{"user", username}}, true), [seen](const auto& quotas) {
+        if (quotas && !quotas->empty()) {
+            for (const auto& value : quotas->front().values) {
                 seen->quotas[value.key] = value.value;
             }
         }
-        return answer_status(answer);
+        return named_refusal(quotas);
     });
-    kafka::DescribeUserScramCredentialsRequest credentials;
-    credentials.users.emplace();
-    credentials.users->push_back({.name = username});
-    calls->add(std::move(credentials), [seen](const auto& answer) -> Status {
-        TRY(answer_status(answer));
-        for (const auto& user : answer.results) {
-            for (const auto& credential : user.credential_infos) {
+    add(admin::describe_credentials(username), [seen](const auto& users) -> Status {
+        TRY(named_refusal(users));
+        for (const auto& [name, user] : *users) {
+            TRY(named_refusal(user));
+            for (const auto& credential : user->credential_infos) {
                 seen->has_password |= credential.mechanism == scram(false).number;
                 seen->has_sha_256_password |= credential.mechanism == scram(true).number;
             }
         }
-        return judge_all(answer.results, ErrorCode::resource_not_found);
+        return {};
     });
     calls->next();
 }
@@ -208,41 +90,35 @@ void observe_user(kafka::ClusterClient& client, const std::string& username,
 void change_user(kafka::ClusterClient& client, const std::string& username,
                  const reconcile::UserChanges& changes, const std::string& password,
                  std::move_only_function<void(Status)> then) {
-    const auto calls = std::make_shared<Calls>(client, std::move(then));
+    const auto calls = std::make_shared<admin::Sequence>(client, std::move(then));
+    const auto add = [&calls](admin::Call<> call, std::optional<ErrorCode> accepted = {}) {
+        calls->add(std::move(call).to(kafka::TheController{}),
+                   [accepted](const Status& changed) { return named_refusal(changed, accepted); });
+    };
     for (const bool is_sha_256 : {false, true}) {
-        if (!(is_sha_256 ? changes.removes_sha_256_password : changes.removes_password)) {
-            continue;
+        if (is_sha_256 ? changes.removes_sha_256_password : changes.removes_password) {
+            add(admin::alter_credentials(username, {{&scram(is_sha_256)}}),
+                ErrorCode::resource_not_found);
         }
-        kafka::AlterUserScramCredentialsRequest request;
-        request.deletions.push_back({.name = username, .mechanism = scram(is_sha_256).number});
-        calls->add(std::move(request), [](const auto& answer) {
-            return judge_all(answer.results, ErrorCode::resource_not_found);
-        });
     }
-    change_acls(*calls, "User:" + username, changes);
-    if (!changes.quotas.empty()) {
-        kafka::AlterClientQuotasRequest request;
-        auto& entry = request.entries.emplace_back();
-        entry.entity.push_back({.entity_type = std::string(kUserEntity), .entity_name = username});
-        for (const auto& [key, value] : changes.quotas) {
-            entry.ops.push_back({.key = key, .value = value.value_or(0), .remove = !value});
-        }
-        calls->add(std::move(request),
-                   [](const auto& answer) { return judge_all(answer.entries); });
+    const auto binding = [&](const UserAcl& acl) { return binding_for(username, acl); };
+    const auto filter = [&](const UserAcl& acl) -> kafka::AclFilter {
+        const auto [pattern, entry] = binding(acl);
+        return {pattern.type, pattern.pattern_type, pattern.name,    entry.principal,
+                entry.host,   entry.operation,      entry.permission};
+    };
+    if (!changes.added.empty()) {
+        add(admin::create_acls(to_vector<kafka::AclBinding>(changes.added, binding)));
+    }
+    if (!changes.removed.empty()) {
+        add(admin::delete_acls(to_vector<kafka::AclFilter>(changes.removed, filter)));
+    }
+    if (const auto& quotas = changes.quotas; !quotas.empty()) {
+        add(admin::alter_quotas({{"user", username}}, {quotas.begin(), quotas.end()}));
     }
     if (changes.sets_password || changes.sets_sha_256_password) {
         const sasl::ScramKind& kind = scram(changes.sets_sha_256_password);
-        // It has the form of the salt that a broker makes up for an unknown user.
-        const std::string salt = sasl::make_scram_nonce();
-        kafka::AlterUserScramCredentialsRequest request;
-        request.upsertions.push_back({.name = username,
-                                      .mechanism = kind.number,
-                                      .iterations = sasl::kScramIterationsMin,
-                                      .salt = to_bytes(salt),
-                                      .salted_password = to_bytes(sasl::pbkdf2(
-                                          kind.hash, password, salt, sasl::kScramIterationsMin))});
-        calls->add(std::move(request),
-                   [](const auto& answer) { return judge_all(answer.results); });
+        add(admin::alter_credentials(username, {{&kind, password}}));
     }
     calls->next();
 }
