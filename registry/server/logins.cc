@@ -4,6 +4,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/text.h"
+#include "lib/kafka/client/metadata_request.h"
 #include "lib/sasl/crypto.h"
 #include "lib/sasl/plain.h"
 #include "lib/sasl/scram.h"
@@ -91,12 +92,8 @@ jobs::Job<> Logins::ask_operations(Session& session, std::vector<std::string> to
         }
         co_return {};
     }
-    kafka::MetadataRequest request{.allow_auto_topic_creation = false,
-                                   .include_topic_authorized_operations = true};
-    request.topics.emplace();
-    for (const std::string& topic : topics) {
-        request.topics->emplace_back().name = topic;
-    }
+    auto request = kafka::metadata_request(to_vector<std::string>(topics));
+    request.include_topic_authorized_operations = true;
     const auto response = co_await ask(*session.cluster, kafka::AnyBroker{}, std::move(request),
                                        {.versions = {8, 12}});
     // The session may end with this job, which therefore leaves the client's callback first.

@@ -3,13 +3,12 @@
 #include <fmt/format.h>
 
 #include "lib/base/limited_log.h"
+#include "lib/kafka/admin/topics.h"
 #include "registry/server/kafka_calls.h"
 
 namespace millrace::registry {
 namespace {
 
-constexpr std::int64_t kEndOffset = -1;
-constexpr std::int64_t kStartOffset = -2;
 constexpr std::int32_t kFetchWaitMs = 1000;
 constexpr std::int32_t kFetchBytes = 1 << 20;
 constexpr Duration kReadRetry = 100ms;
@@ -66,13 +65,11 @@ jobs::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
 
 jobs::Job<std::int64_t> TopicReader::list_offset(kafka::ClusterClient& cluster, Leadership at,
                                                  std::int64_t which) {
-    kafka::ListOffsetsRequest request{.replica_id = -1, .isolation_level = 1};
-    request.topics.push_back(
-        {x_options.topic, {{.current_leader_epoch = at.epoch, .timestamp = which}}});
-    const auto response = CO_TRY(
-        co_await ask(cluster, x_leader, std::move(request), once<kafka::ListOffsetsRequest>(5, 7)));
-    CO_TRY(check_code(kafka::partition_error(response), "its offsets are refused"));
-    co_return response.topics[0].partitions[0].offset;
+    const kafka::TopicPartition& of = x_leader.partition;
+    auto call = admin::list_offset(of, {which, true, {{of, at.epoch}}}).versions({5, 7}).retries(1);
+    const auto found = admin::only(co_await ask(cluster, std::move(call)));
+    CO_TRY(check_code(admin::refusal_of(found), "its offsets are refused"));
+    co_return CO_TRY(found).offset;
 }
 
 jobs::Job<> TopicReader::follow() {
@@ -114,7 +111,8 @@ jobs::Job<bool> TopicReader::is_log_intact(Leadership found) {
 jobs::Job<> TopicReader::take_over(Leadership found) {
     const bool is_intact = CO_TRY(co_await is_log_intact(found));
     if (!is_intact) {
-        const std::int64_t start = CO_TRY(co_await list_offset(x_fetches, found, kStartOffset));
+        const std::int64_t start =
+            CO_TRY(co_await list_offset(x_fetches, found, admin::kEarliestTimestamp));
         if (x_leadership) {
             log_warning(kLogComponent,
                         "The log of {} may have been cut or replaced, so it is read again",
@@ -167,7 +165,8 @@ jobs::Job<> TopicReader::reach_end() {
     if (!found) {
         co_return {};
     }
-    const std::int64_t end = CO_TRY(co_await list_offset(x_questions, *found, kEndOffset));
+    const std::int64_t end =
+        CO_TRY(co_await list_offset(x_questions, *found, admin::kLatestTimestamp));
     if (!x_leadership) {
         x_pause.notify();
     }

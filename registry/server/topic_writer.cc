@@ -6,6 +6,8 @@
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/admin/groups.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/groups.h"
 #include "lib/kafka/record.h"
@@ -19,14 +21,6 @@ namespace {
 constexpr std::int32_t kTransactionTimeMs = 30'000;
 constexpr std::int32_t kBrokerTimeMs = 8000;
 constexpr std::size_t kReplicasForQuorum = 3;
-constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kBrokerResource = 4;
-
-template <class Element>
-kafka::ErrorCode first_error(const std::vector<Element>& elements) {
-    return elements.empty() ? kafka::ErrorCode::unknown_server_error
-                            : kafka::top_error(elements[0]);
-}
 
 kafka::ErrorCode adding_error(const kafka::AddPartitionsToTxnResponse& response) {
     const auto& topics = response.results_by_topic_v3_and_below;
@@ -48,16 +42,11 @@ TopicWriter::TopicWriter(runtime::Loop& loop, runtime::Network& network, const O
 
 jobs::Job<> TopicWriter::check_no_confluent() {
     const std::string& group = x_options.confluent_group;
-    const auto error_of = [](const kafka::DescribeGroupsResponse& described) {
-        return first_error(described.groups);
-    };
+    auto call = admin::describe_classic_groups({group}).repeating(admin::Repeat::items);
     const std::string action = fmt::format("cannot check that the group {} has no members", group);
-    const auto response = CO_TRY(with_context(
-        action, co_await ask(x_cluster, kafka::CoordinatorOf{kafka::CoordinatorType::group, group},
-                             kafka::DescribeGroupsRequest{.groups = {group}},
-                             {.versions = {0, 5}, .error_of = error_of})));
-    CO_TRY(check_code(error_of(response), action));
-    if (!response.groups[0].members.empty()) {
+    const auto view = admin::only(co_await ask(x_cluster, std::move(call)));
+    CO_TRY(check_code(admin::refusal_of(view), action));
+    if (!CO_TRY(with_context(action, view)).members.empty()) {
         co_return fail(Errc::unsupported,
                        fmt::format("the group {} has members, so another registry may "
                                    "write to {}; stop it first",
@@ -69,22 +58,16 @@ jobs::Job<> TopicWriter::check_no_confluent() {
 jobs::Job<std::string> TopicWriter::read_setting(std::string name,
                                                  std::optional<kafka::BrokerId> broker) {
     const std::string owner = broker ? std::to_string(broker->value()) : x_options.topic;
-    kafka::DescribeConfigsRequest request;
-    request.resources.push_back({.resource_type = broker ? kBrokerResource : kTopicResource,
-                                 .resource_name = owner,
-                                 .configuration_keys = std::vector{std::move(name)}});
-    const auto error_of = [](const kafka::DescribeConfigsResponse& described) {
-        return first_error(described.results);
-    };
-    const kafka::Target target = broker ? kafka::Target(*broker) : kafka::AnyBroker{};
-    const auto response =
-        CO_TRY(co_await ask(x_cluster, target, std::move(request), {.error_of = error_of}));
-    if (error_of(response) == kafka::ErrorCode::cluster_authorization_failed) {
+    const auto type = broker ? admin::ConfigType::broker : admin::ConfigType::topic;
+    auto call = admin::describe_configs({{{type, owner}, std::vector{std::move(name)}}})
+                    .repeating(admin::Repeat::items);
+    const auto described = admin::only(co_await ask(x_cluster, std::move(call)));
+    if (admin::refusal_of(described) == kafka::ErrorCode::cluster_authorization_failed) {
         co_return "";
     }
-    CO_TRY(check_code(error_of(response), fmt::format("cannot read the settings of {}{}",
-                                                      broker ? "broker " : "", owner)));
-    const auto& configs = response.results[0].configs;
+    CO_TRY(check_code(admin::refusal_of(described), fmt::format("cannot read the settings of {}{}",
+                                                                broker ? "broker " : "", owner)));
+    const auto configs = CO_TRY(described);
     co_return configs.empty() ? "" : configs[0].value.value_or("");
 }
 
@@ -119,21 +102,19 @@ jobs::Job<> TopicWriter::create_topic() {
             x_options.topic, running);
         replicas = running;
     }
-    kafka::CreateTopicsRequest request{.timeout_ms = kBrokerTimeMs};
-    request.topics.push_back(
-        {.name = x_options.topic,
-         .num_partitions = 1,
-         .replication_factor = static_cast<std::int16_t>(replicas),
-         .configs = {{"cleanup.policy", "compact"},
-                     {"unclean.leader.election.enable", "false"},
-                     {"min.insync.replicas", replicas >= kReplicasForQuorum ? "2" : "1"}}});
-    const auto error_of = [](const kafka::CreateTopicsResponse& created) {
-        const kafka::ErrorCode code = first_error(created.topics);
-        return code == kafka::ErrorCode::topic_already_exists ? kafka::ErrorCode::none : code;
-    };
-    const auto response = CO_TRY(co_await ask(x_cluster, kafka::TheController{}, std::move(request),
-                                              {.error_of = error_of}));
-    co_return check_code(error_of(response), "cannot create the topic " + x_options.topic);
+    const admin::NewTopic topic{
+        .name = x_options.topic,
+        .num_partitions = 1,
+        .replication_factor = static_cast<std::int16_t>(replicas),
+        .configs = {{"cleanup.policy", "compact"},
+                    {"unclean.leader.election.enable", "false"},
+                    {"min.insync.replicas", replicas >= kReplicasForQuorum ? "2" : "1"}}};
+    auto call = admin::create_topics({topic}, kBrokerTimeMs).repeating(admin::Repeat::items);
+    const auto created = CO_TRY(co_await ask(x_cluster, std::move(call)));
+    const kafka::ErrorCode code = admin::refusal_of(admin::check_all(created));
+    co_return code == kafka::ErrorCode::topic_already_exists
+        ? Status()
+        : check_code(code, "cannot create the topic " + x_options.topic);
 }
 
 jobs::Job<bool> TopicWriter::has_transactions() {
