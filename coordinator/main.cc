@@ -101,6 +101,7 @@ int exit_code_of(const Error& error) {
         case Errc::conflict:
         case Errc::shutting_down:
         case Errc::sealed:
+        case Errc::overloaded:
         case Errc::would_block:
             break;
     }

@@ -66,7 +66,8 @@ void write_restores(const std::vector<const DescribedRestore*>& restores,
     out.single("millrace_backup_restore_unconfirmed",
                "1 while a restore of the whole cluster waits for its confirmation.",
                std::ranges::any_of(restores, [](const DescribedRestore* restore) {
-                   return restore->state == kafka::restore_state::kUnconfirmed;
+                   return kafka::restore_state_of(restore->state) ==
+                          kafka::RestoreState::unconfirmed;
                }));
     out.family("millrace_backup_restore_state",
                "Always 1; the label is the state of a restore that is not done.");
@@ -105,7 +106,7 @@ void write_backup_state(const kafka::DescribeBackupResponse& backup, WallTime no
     }
     std::vector<const DescribedRestore*> not_done;
     for (const DescribedRestore& restore : backup.restores) {
-        if (restore.state != kafka::restore_state::kDone) {
+        if (kafka::restore_state_of(restore.state) != kafka::RestoreState::done) {
             not_done.push_back(&restore);
         }
     }

@@ -27,9 +27,7 @@ struct CopyFigures {
     std::int64_t stopped = 0;
 
     // After a cut-over nothing is copied, so there is no lag that could be unknown.
-    bool is_copying() const {
-        return state != kafka::link_state::kPromoted && state != kafka::link_state::kFailedOver;
-    }
+    bool is_copying() const { return !is_cut_over(kafka::link_state_of(state)); }
 };
 
 void write_copy_figures(const std::string& prefix, std::string_view subject,

@@ -95,8 +95,8 @@ void ShareStateService::append(std::int32_t partition, Led& led) {
                   });
 }
 
-void ShareStateService::deliver(std::vector<share_state::Answer> answers) {
-    for (share_state::Answer& answer : answers) {
+void ShareStateService::deliver(std::vector<share_state::Completion> answers) {
+    for (share_state::Completion& answer : answers) {
         x_waiting.extract(answer.token).mapped()(std::move(answer.outcome));
     }
 }

@@ -61,7 +61,7 @@ class ShareStateService {
     // Appends and answers in the next turn, so that the requests of this turn share one append.
     void schedule(std::int32_t partition, Led& led);
     void append(std::int32_t partition, Led& led);
-    void deliver(std::vector<share_state::Answer> answers);
+    void deliver(std::vector<share_state::Completion> answers);
     void prune();
     void snapshot_cold_partitions();
 

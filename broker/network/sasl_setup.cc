@@ -131,8 +131,8 @@ Status update_listener(const LoginSources& sources, const std::string& listener,
             next.mechanisms.insert(*known);
             continue;
         }
-        auto mechanism =
-            sasl::make_kafka_server(runtime.loop, runtime.files, name, properties, accounts);
+        auto mechanism = sasl::make_kafka_server(runtime.loop, runtime.network, runtime.files, name,
+                                                 properties, accounts);
         if (!mechanism && !runtime::is_from_sealed_file_system(mechanism.error())) {
             return of_mechanism(mechanism.error(), listener, name);
         }
@@ -175,7 +175,7 @@ Status PeerLogin::update(runtime::Runtime runtime, const Config& config,
     if (settings == x_settings) {
         return {};
     }
-    auto login = sasl::make_kafka_login(runtime.loop, runtime.files, name,
+    auto login = sasl::make_kafka_login(runtime.loop, runtime.network, runtime.files, name,
                                         properties_of(config, listener, name));
     if (!login) {
         return runtime::is_from_sealed_file_system(login.error())

@@ -7,8 +7,8 @@
 #include <memory>
 #include <optional>
 
-#include "broker/replica/backoff.h"
 #include "broker/replica/replica_set.h"
+#include "lib/base/backoff.h"
 #include "lib/kafka/client/client.h"
 #include "lib/runtime/runtime.h"
 
@@ -50,7 +50,7 @@ class IsrChanges {
     Proposals x_waiting;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
-    Backoff x_backoff{1s};
+    Backoff x_backoff{10ms, 1s};
     runtime::TimerId x_timer = runtime::TimerId::none;
 };
 

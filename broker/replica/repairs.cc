@@ -16,7 +16,6 @@ namespace {
 
 constexpr Duration kLookEvery = 1s;
 constexpr Duration kRetryPause = 2s;
-constexpr Duration kCopyPauseMax = 600s;  // a copy that fails may have written a whole segment
 constexpr std::size_t kLooksForIsr = 10;  // a replica that has just returned may still join
 constexpr std::int32_t kFetchBytes = 1 << 20;
 constexpr std::int8_t kReadCommitted = 1;
@@ -273,10 +272,7 @@ void Repairs::end(const Status& status) {
         return;
     }
     Tries& tries = x_damaged[id];
-    if (attempt.is_copying) {
-        tries.copy_pause = std::clamp(tries.copy_pause * 2, kRetryPause, kCopyPauseMax);
-    }
-    tries.next = x_runtime.loop.now() + (attempt.is_copying ? tries.copy_pause : kRetryPause);
+    tries.next = x_runtime.loop.now() + (attempt.is_copying ? tries.copies.failed() : kRetryPause);
     // A probe that keeps failing is logged about once a minute.
     constexpr std::size_t kLogEvery = 30;
     if (!std::exchange(tries.has_failed, true) || attempt.is_copying ||

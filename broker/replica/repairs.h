@@ -10,6 +10,7 @@
 
 #include "broker/replica/hand_over.h"
 #include "broker/replica/replica_set.h"
+#include "lib/base/backoff.h"
 #include "lib/kafka/client/client.h"
 #include "lib/runtime/runtime.h"
 
@@ -35,8 +36,8 @@ class Repairs {
     using SegmentId = std::pair<kafka::TopicPartition, std::int64_t>;  // with the base offset
     struct Tries {
         Instant next{};
-        std::size_t count = 0;  // chooses the other replica
-        Duration copy_pause{};  // grows with every copy that fails
+        std::size_t count = 0;     // chooses the other replica
+        Backoff copies{2s, 600s};  // a copy that fails may have written a whole segment
         bool has_failed = false;
         bool has_handed_over = false;
     };

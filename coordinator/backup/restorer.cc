@@ -18,8 +18,6 @@ namespace {
 
 // Recovery removes a file of this name that a crash has left.
 constexpr std::string_view kDownloadName = "snapshot.bucket.tmp";
-constexpr Duration kRestoreRetryMin = 1s;
-constexpr Duration kRestoreRetryMax = 60s;
 
 }  // namespace
 
@@ -82,14 +80,13 @@ void Restorer::end_attempt(Result<Tree> restored) {
     if (restored) {
         x_tree = std::move(*restored);
         x_problem.clear();
-        x_retry = {};
+        x_retry.succeeded();
     } else {
         x_problem = restored.error().message;
-        x_retry = std::clamp(2 * x_retry, kRestoreRetryMin, kRestoreRetryMax);
         log_error("backup", "no client is served, because the restore from {} has failed: {}",
                   x_options.origin, x_problem);
     }
-    x_timer = x_node.loop().run_after(x_retry, [this] { step(); });
+    x_timer = x_node.loop().run_after(restored ? Duration() : x_retry.failed(), [this] { step(); });
 }
 
 Job<Restorer::Tree> Restorer::attempt() {

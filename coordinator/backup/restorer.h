@@ -10,6 +10,7 @@
 #include "coordinator/backup/snapshot_bucket.h"
 #include "coordinator/quorum/origin.h"
 #include "coordinator/server/node.h"
+#include "lib/base/backoff.h"
 
 namespace millrace::coordinator::backup {
 
@@ -51,7 +52,7 @@ class Restorer final : public server::Origin {
     std::optional<WallTime> x_snapshot_time;
     std::string x_problem;
     std::string x_obstacle;
-    Duration x_retry{};
+    Backoff x_retry{1s, 60s};
     runtime::TimerId x_timer = runtime::TimerId::none;
     jobs::Jobs x_attempt;
 };

@@ -18,8 +18,6 @@ namespace {
 // Recovery removes a file of this name that a crash has left.
 constexpr std::string_view kCopyName = "upload.snapshot.tmp";
 constexpr Duration kDutyCheckMax = 1s;
-constexpr Duration kUploadRetryMin = 1s;
-constexpr Duration kUploadRetryMax = 60s;
 
 }  // namespace
 
@@ -58,7 +56,7 @@ void Uploader::tick() {
         }
         x_epoch = x_node.database().epochs().current;
         x_due = loop.now();
-        x_retry = {};
+        x_retry.succeeded();
         x_status = {};
     }
     if (loop.now() >= x_due) {
@@ -88,14 +86,13 @@ void Uploader::end_round(const Result<Duration>& wait) {
     }
     if (wait) {
         x_status.problem.clear();
-        x_retry = {};
+        x_retry.succeeded();
         x_due = x_node.loop().now() + *wait;
         return;
     }
     x_failures += 1;
     x_status.problem = wait.error().message;
-    x_retry = std::clamp(2 * x_retry, kUploadRetryMin, kUploadRetryMax);
-    x_due = x_node.loop().now() + std::min(x_retry, x_options.interval);
+    x_due = x_node.loop().now() + std::min(x_retry.failed(), x_options.interval);
     log_error("backup", "the backup to the bucket has failed: {}", x_status.problem);
 }
 

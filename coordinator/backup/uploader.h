@@ -7,6 +7,7 @@
 
 #include "coordinator/backup/snapshot_bucket.h"
 #include "coordinator/server/node.h"
+#include "lib/base/backoff.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::coordinator::backup {
@@ -59,7 +60,7 @@ class Uploader {
     const server::BucketOptions& x_options;
     std::optional<std::int64_t> x_epoch;  // in which this server leads
     Instant x_due;
-    Duration x_retry{};
+    Backoff x_retry{1s, 60s};
     // What the file at copy_path() holds. It is kept after a failed upload, so that further attempts need not write it again.
     std::optional<Taken> x_taken;
     UploadStatus x_status;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/quorum/election_port.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 
 namespace millrace::coordinator::server {
@@ -10,8 +11,7 @@ namespace millrace::coordinator::server {
 namespace {
 
 // A leader listens when it knows that it leads, which may be a moment after its followers know it.
-constexpr Duration kConnectRetryMin = 5ms;
-constexpr Duration kConnectRetryMax = 100ms;
+constexpr Backoff kConnectPauses{5ms, 100ms};
 constexpr Duration kConnectRetryTime = 500ms;
 // Where nobody answers, another address is tried, and names are looked up again.
 constexpr Duration kConnectTryMax = 1s;
@@ -123,10 +123,7 @@ void LearnerRole::connected(Result<std::unique_ptr<runtime::Stream>> stream) {
             end("the leader cannot be reached: " + stream.error().message);
             return;
         }
-        const Duration pause =
-            std::min(kConnectRetryMin * (1 << std::min<std::size_t>(x_tries, 8)), kConnectRetryMax);
-        ++x_tries;
-        loop.run_after(pause, x_life.guard([this] { connect(); }));
+        loop.run_after(kConnectPauses.pause_after(++x_tries), x_life.guard([this] { connect(); }));
         return;
     }
     x_stream = std::move(*stream);

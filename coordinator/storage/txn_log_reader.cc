@@ -157,12 +157,13 @@ Status TxnLogReader::judge_rest() {
         x_torn = true;
         return {};
     }
+    x_damage = fmt::format("{} is corrupt at offset {}: a record does not match its checksum{}",
+                           x_path, x_position, followed ? " and valid records follow it" : "");
     return fail(
         Errc::malformed,
         fmt::format(
-            "{} is corrupt at offset {}: a record does not match its checksum{}. Restore the "
-            "folder from a backup; or cut the file there, which loses what follows{}",
-            x_path, x_position, followed ? " and valid records follow it" : "",
+            "{}. Restore the folder from a backup; or cut the file there, which loses what follows{}",
+            x_damage,
             zeros_end - x_position >= kRecordHeadSize
                 ? ". If the file was copied while a server was writing it, copy it again"
                 : ""));

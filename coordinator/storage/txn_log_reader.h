@@ -34,6 +34,8 @@ class TxnLogReader {
     std::uint64_t position() const { return x_position; }
     // After the end: bytes of a torn write stand there.
     bool torn() const { return x_torn; }
+    // After a record with a wrong checksum: the error without its advice.
+    const std::string& damage() const { return x_damage; }
     const std::string& path() const { return x_path; }
 
  private:
@@ -54,6 +56,7 @@ class TxnLogReader {
     std::uint64_t x_record_offset = 0;
     Bytes x_buffer;
     std::uint64_t x_buffer_start = 0;  // place of the buffer's first byte in the file
+    std::string x_damage;
     bool x_ended = false;
     bool x_torn = false;
 };

@@ -37,8 +37,8 @@ ElectionStep Election::look(const LoggedHistory& mine, Instant now) {
     x_final_at.reset();
     x_tell_at.reset();
     x_vote.election_epoch = next(x_vote.election_epoch);
-    x_repeat = x_options.repeat_min;
-    x_repeat_at = now + x_repeat;
+    x_repeat.reset();
+    x_repeat_at = now + x_repeat.failed();
     ElectionStep step;
     propose(own_vote(), step);
     conclude(now, step);
@@ -120,8 +120,8 @@ ElectionStep Election::linked(ServerId peer, Instant now) {
         say({peer}, step);
     }
     if (x_repeat_at) {
-        x_repeat = x_options.repeat_min;
-        x_repeat_at = std::min(*x_repeat_at, now + x_repeat);
+        x_repeat.reset();
+        x_repeat_at = std::min(*x_repeat_at, now + x_repeat.failed());
     }
     return step;
 }
@@ -143,8 +143,7 @@ ElectionStep Election::tick(Instant now) {
     }
     if (x_repeat_at && now >= *x_repeat_at) {
         propose(x_vote, step);
-        x_repeat = std::min(2 * x_repeat, x_options.repeat_max);
-        x_repeat_at = now + x_repeat;
+        x_repeat_at = now + x_repeat.failed();
     }
     conclude(now, step);
     return step;

@@ -15,6 +15,7 @@
 
 #include "coordinator/zab/notification.h"
 #include "coordinator/zab/quorum_view.h"
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 
 namespace millrace::coordinator::zab {
@@ -112,7 +113,7 @@ class Election {
     std::map<ServerId, Heard> x_heard;  // other voters; of this election
     std::set<ServerId> x_lost;
 
-    Duration x_repeat{};
+    Backoff x_repeat{x_options.repeat_min, x_options.repeat_max};
     std::optional<Instant> x_repeat_at;
     std::optional<Instant> x_final_at;  // set while a quorum votes as this server does
     std::set<ServerId> x_to_tell;       // who hears of the end of the election without asking again

@@ -21,7 +21,7 @@ LinkStep PeerLinks::set_peers(const std::map<ServerId, std::vector<Address>>& pe
         peer.configured = addresses;
         if (!peer.link && !peer.is_called) {
             peer.since = now;
-            peer.retry = x_times.retry_min;
+            peer.retry = {x_times.retry_min, x_times.retry_max};
             call(id, peer, step);
         }
     }
@@ -75,7 +75,7 @@ LinkStep PeerLinks::introduced(ConnectionId connection, const Introduction& who,
     Peer& peer = x_peers[id];
     if (!is_known) {
         peer.since = now;
-        peer.retry = x_times.retry_min;
+        peer.retry = {x_times.retry_min, x_times.retry_max};
     }
     peer.told = who.addresses;
     peer.next_address = 0;
@@ -107,7 +107,7 @@ LinkStep PeerLinks::closed(ConnectionId connection, Instant now) {
     peer.link.reset();
     // A link that breaks at once over and over again is not a reason to hurry.
     if (now - peer.since >= x_times.retry_max) {
-        peer.retry = x_times.retry_min;
+        peer.retry = {x_times.retry_min, x_times.retry_max};
     }
     // Two servers that call each other at once break the first link and make another: neither is lost. An election that took it for
     // lost would end without it.
@@ -169,8 +169,7 @@ void PeerLinks::call(ServerId id, Peer& peer, LinkStep& step) {
 
 void PeerLinks::call_later(Peer& peer, Instant now) {
     if (peer.is_member) {
-        peer.call_at = now + peer.retry;
-        peer.retry = std::min(2 * peer.retry, x_times.retry_max);
+        peer.call_at = now + peer.retry.failed();
     }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "coordinator/zab/notification.h"
+#include "lib/base/backoff.h"
 #include "lib/base/time.h"
 
 namespace millrace::coordinator::zab {
@@ -75,7 +76,7 @@ class PeerLinks {
         std::optional<ConnectionId> link;
         bool is_called = false;
         std::optional<Instant> call_at;
-        Duration retry{};
+        Backoff retry;
         Instant since;  // when the link was made, or missed first
         bool is_reported_lost = false;
     };

@@ -8,27 +8,29 @@
 #include <optional>
 
 #include "coordinator/zab/server_line.h"
-#include "lib/base/time.h"
+#include "lib/base/backoff.h"
 
 namespace millrace::coordinator::zab {
 
 class RejoinBackoff {
  public:
     // The delay is at most half a tick, so that a new leader does not give up on its quorum.
-    explicit RejoinBackoff(Duration tick) : x_delay_max(std::min<Duration>(tick / 2, 1s)) {}
+    explicit RejoinBackoff(Duration tick) : x_delays(1ms, std::min<Duration>(tick / 2, 1s)) {}
 
     // Counts an attempt to join this leader, and returns its delay. The first one has none.
     Duration attempt(ServerId leader) {
-        x_delay = x_leader == leader ? std::min<Duration>(2 * x_delay + 1ms, x_delay_max) : 0ms;
+        if (x_leader == leader) {
+            return x_delays.failed();
+        }
         x_leader = leader;
-        return x_delay;
+        x_delays.reset();
+        return 0ms;
     }
     // The server has become a part of a working ensemble.
     void reset() { x_leader.reset(); }
 
  private:
-    Duration x_delay_max;
-    Duration x_delay{};
+    Backoff x_delays;
     std::optional<ServerId> x_leader;  // of the last attempt, unless that has succeeded
 };
 

@@ -113,7 +113,7 @@ FetchAttempt FetchReader::read_all() {
         answers.topic_id = topic.topic_id;
         for (const AskedPartition& asked : topic.partitions) {
             attempt.at_end.push_back(nullptr);
-            Answer& answer = answers.partitions.emplace_back();
+            PartitionResponse& answer = answers.partitions.emplace_back();
             replica::Partition* partition = admit(topic, asked, attempt, answer);
             if (partition == nullptr) {
                 continue;
@@ -139,7 +139,7 @@ FetchAttempt FetchReader::read_all() {
 
 FetchReader::Growth FetchReader::measure(const AskedTopic& topic, const AskedPartition& asked) {
     FetchAttempt attempt;
-    Answer answer;
+    PartitionResponse answer;
     replica::Partition* partition = admit(topic, asked, attempt, answer);
     const auto request = partition == nullptr ? std::nullopt : request_for(*partition, asked, 0);
     if (!request) {
@@ -172,7 +172,8 @@ void FetchReader::finish(bool is_attempt_sent) {
 
 // As Partition.fetchRecords.
 ErrorCode FetchReader::check_position(const replica::Partition& partition,
-                                      const AskedPartition& asked, Answer& answer) const {
+                                      const AskedPartition& asked,
+                                      PartitionResponse& answer) const {
     if (is_follower() && !partition.is_follower(x_follower)) {
         return asked.current_leader_epoch >= 0 ? ErrorCode::unknown_leader_epoch
                                                : ErrorCode::not_leader_or_follower;
@@ -208,7 +209,7 @@ ErrorCode FetchReader::check_position(const replica::Partition& partition,
 
 // Returns the partition if its records are to be read. Otherwise the answer is complete.
 replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedPartition& asked,
-                                       FetchAttempt& attempt, Answer& answer) {
+                                       FetchAttempt& attempt, PartitionResponse& answer) {
     answer.partition_index = asked.partition;
     answer.high_watermark = -1;
     const auto refuse = [&](ErrorCode error) {
@@ -280,7 +281,7 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
 }
 
 void FetchReader::fill_leader_hint(const std::string& topic, FetchAttempt& attempt,
-                                   Answer& answer) const {
+                                   PartitionResponse& answer) const {
     const controller::CachedPartition* known =
         x_services.metadata.partition(topic, answer.partition_index);
     if (x_call.version() < 16 || known == nullptr ||
@@ -401,7 +402,7 @@ void FetchReader::forget(Read& read) {
 }
 
 void FetchReader::read_records(replica::Partition& partition, const AskedPartition& asked,
-                               FetchAttempt& attempt, Answer& answer) {
+                               FetchAttempt& attempt, PartitionResponse& answer) {
     const auto request = request_for(partition, asked, attempt.bytes);
     if (!request) {
         return;

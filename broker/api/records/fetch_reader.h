@@ -92,7 +92,7 @@ class FetchReader {
     void finish(bool is_attempt_sent);
 
  private:
-    using Answer = kafka::FetchResponse::Topic::Partition;
+    using PartitionResponse = kafka::FetchResponse::Topic::Partition;
     // Reads that wait behind each other: the threads of their log directory, and their urgency.
     using Line = std::pair<runtime::ThreadGroup, bool>;
 
@@ -109,10 +109,11 @@ class FetchReader {
     kafka::ErrorCode check_name(const std::string* topic) const;
     std::int64_t bound_of(const replica::Partition& partition) const;
     kafka::ErrorCode check_position(const replica::Partition& partition,
-                                    const AskedPartition& asked, Answer& answer) const;
+                                    const AskedPartition& asked, PartitionResponse& answer) const;
     replica::Partition* admit(const AskedTopic& topic, const AskedPartition& asked,
-                              FetchAttempt& attempt, Answer& answer);
-    void fill_leader_hint(const std::string& topic, FetchAttempt& attempt, Answer& answer) const;
+                              FetchAttempt& attempt, PartitionResponse& answer);
+    void fill_leader_hint(const std::string& topic, FetchAttempt& attempt,
+                          PartitionResponse& answer) const;
     std::optional<log::RecordRequest> request_for(replica::Partition& partition,
                                                   const AskedPartition& asked,
                                                   std::uint64_t bytes_so_far) const;
@@ -121,7 +122,7 @@ class FetchReader {
     Read& start_read(replica::Partition& partition, const log::RecordRequest& request);
     void forget(Read& read);
     void read_records(replica::Partition& partition, const AskedPartition& asked,
-                      FetchAttempt& attempt, Answer& answer);
+                      FetchAttempt& attempt, PartitionResponse& answer);
 
     Services& x_services;
     const kafka::FetchRequest& x_request;

@@ -121,8 +121,8 @@ void FullFetch::answer(FetchAttempt& attempt, Instant now) {
     auto at_end = attempt.at_end.begin();
     auto answers = attempt.response.topics.begin();
     for (const AskedTopic& topic : x_topics) {
-        std::vector<Answer>& all = (answers++)->partitions;
-        std::vector<Answer> read = std::exchange(all, {});
+        std::vector<PartitionResponse>& all = (answers++)->partitions;
+        std::vector<PartitionResponse> read = std::exchange(all, {});
         all.reserve(topic.partitions.size());
         auto next_read = read.begin();
         replica::Partition* resting = nullptr;
@@ -149,8 +149,9 @@ void FullFetch::answer(FetchAttempt& attempt, Instant now) {
     }
 }
 
-void FullFetch::remember(const AskedTopic& topic, const AskedPartition& asked, const Answer& answer,
-                         replica::Partition& partition, Instant now) {
+void FullFetch::remember(const AskedTopic& topic, const AskedPartition& asked,
+                         const PartitionResponse& answer, replica::Partition& partition,
+                         Instant now) {
     if (IdlePartitions::total() >= IdlePartitions::kTotalMax) {
         return;
     }

@@ -92,7 +92,7 @@ class FullFetch {
 
  private:
     using Known = IdlePartitions::Known;
-    using Answer = kafka::FetchResponse::Topic::Partition;
+    using PartitionResponse = kafka::FetchResponse::Topic::Partition;
 
     // One partition of the request.
     struct Place {
@@ -100,8 +100,8 @@ class FullFetch {
         bool rests = false;
     };
 
-    void remember(const AskedTopic& topic, const AskedPartition& asked, const Answer& answer,
-                  replica::Partition& partition, Instant now);
+    void remember(const AskedTopic& topic, const AskedPartition& asked,
+                  const PartitionResponse& answer, replica::Partition& partition, Instant now);
     void forget_unnamed();
 
     std::shared_ptr<IdlePartitions> x_idle;

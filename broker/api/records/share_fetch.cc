@@ -29,7 +29,7 @@ class ShareFetch final : public queue::Waiter, public std::enable_shared_from_th
     void interrupt() override;
 
  private:
-    using Answer = ShareFetchResponse::Topic::Partition;
+    using PartitionResponse = ShareFetchResponse::Topic::Partition;
     using Entry = std::pair<const queue::PartitionId, queue::SessionPartition>;
 
     // A partition of the session that has had no error in this request.
@@ -74,7 +74,7 @@ class ShareFetch final : public queue::Waiter, public std::enable_shared_from_th
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::vector<Candidate> x_candidates;
     ShareAcknowledgements x_acknowledgements;
-    std::map<queue::PartitionId, Answer> x_answers;
+    std::map<queue::PartitionId, PartitionResponse> x_answers;
     std::vector<FilePiece> x_pieces;
     bool x_has_responded = false;
 };
@@ -167,7 +167,7 @@ void ShareFetch::list_candidates(const Access& access) {
 
 // An error that the client knows already does not end the wait for the other partitions.
 void ShareFetch::refuse(Entry& entry, const queue::Refusal& refusal) {
-    Answer& answer = x_answers[entry.first];
+    PartitionResponse& answer = x_answers[entry.first];
     put_refusal(refusal, answer.error_code, answer.error_message);
     entry.second.must_answer = true;
     x_has_new_error |= std::exchange(entry.second.last_error, refusal.error) != refusal.error;
@@ -261,7 +261,7 @@ bool ShareFetch::acquire() {
         if (acquired.empty()) {
             continue;
         }
-        Answer& answer = x_answers[entry->first];
+        PartitionResponse& answer = x_answers[entry->first];
         for (const auto& [first, last, count] : acquired) {
             answer.acquired_records.push_back({first, last, count});
             demand.records_max -= last - first + 1;
@@ -357,7 +357,7 @@ void ShareFetch::respond_if_complete() {
         return;
     }
     for (const auto& [id, outcome] : x_acknowledgements.outcomes()) {
-        Answer& answer = x_answers[id];
+        PartitionResponse& answer = x_answers[id];
         put_refusal(outcome, answer.acknowledge_error_code, answer.acknowledge_error_message);
     }
     ShareFetchResponse response;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/kafka/client/metadata_request.h"
+
 namespace millrace::kafka {
 
 namespace {
@@ -12,8 +14,6 @@ namespace {
 constexpr std::int16_t kFindTyped = 1;
 // Later versions take a batch of keys.
 constexpr std::int16_t kFindOne = 3;
-// Below version 4 of Metadata, a request cannot forbid the creation of its topics.
-constexpr VersionRange kWithoutCreation{4, kDefaultMaxVersion<MetadataRequest>};
 
 // Why no broker is known for a target although the metadata is fresh.
 Error describe_missing(const ClusterView& view, const Target& target) {
@@ -282,20 +282,8 @@ void ClusterClient::take_coordinator(const CallPtr& call, const CoordinatorOf& w
 
 void ClusterClient::refresh(std::optional<std::vector<std::string>> topics,
                             std::move_only_function<void(Status)> then) {
-    MetadataRequest request;
-    request.allow_auto_topic_creation = false;
-    if (topics) {
-        request.topics.emplace();
-        for (std::string& name : *topics) {
-            request.topics->emplace_back().name = std::move(name);
-        }
-    } else {
-        request.topics.reset();
-    }
-    Plan<MetadataRequest> plan;
-    plan.versions.least = 4;
     call<MetadataRequest>(
-        AnyBroker{}, std::move(request),
+        AnyBroker{}, metadata_request(std::move(topics)),
         [this, then = std::move(then)](Result<MetadataResponse> response) mutable {
             if (!response) {
                 then(fail(response.error()));
@@ -304,7 +292,7 @@ void ClusterClient::refresh(std::optional<std::vector<std::string>> topics,
             take_metadata(*response);
             then({});
         },
-        std::move(plan));
+        {.versions = kWithoutCreation});
 }
 
 Client* ClusterClient::connection(BrokerId broker) {
