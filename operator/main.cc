@@ -9,7 +9,7 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
-#include "lib/http/http_client.h"
+#include "lib/http/url_client.h"
 #include "lib/runtime/posix_runtime.h"
 #include "lib/runtime/program.h"
 #include "lib/runtime/version.h"
@@ -384,10 +384,8 @@ int import_files(const importer::ImportArguments& arguments) {
 int probe(const std::string& address) {
     const auto posix = runtime::make_posix_runtime({});
     const runtime::Runtime runtime = posix->get();
-    runtime::HttpClientOptions options;
-    options.base_url = "http://" + address;
-    const auto client = runtime::make_http_client(runtime.loop, options);
-    client->request({.path = "/readyz"}, [&](const Result<runtime::HttpResponse>& answer) {
+    runtime::UrlClient client(runtime.loop, runtime.network, {.base_url = "http://" + address});
+    client.request({.path = "/readyz"}, [&](const Result<runtime::HttpResponse>& answer) {
         if (!answer) {
             posix->stop(kProgram.report(answer.error(), exit_start));
             return;

@@ -114,9 +114,11 @@ void describe_cluster_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatu
     describe_backup_times(v, backup);
     v.end_object();
     v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
-    v.text("phase", restore.phase,
+    std::string phase(name_of(restore.phase));
+    v.text("phase", phase,
            {.doc = "Pending, Checking, Copying, Opening, Unconfirmed, Completed, Failed, Ignored "
                    "or Abandoned. Clients are served from Unconfirmed on."});
+    restore.phase = restore_phase_of(phase);
     describe_restore_outcome(v, restore);
     v.text("ticket", restore.ticket,
            {.doc = "The ticket of the order, while the controller looks for the cut."});
@@ -164,7 +166,9 @@ void describe_ensemble_backup(FieldVisitor& v, BackupStatus& backup, RestoreStat
     describe_backup_times(v, backup);
     v.end_object();
     v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
-    v.text("phase", restore.phase, {.doc = "Pending, Completed, Failed, Ignored or Abandoned."});
+    std::string phase(name_of(restore.phase));
+    v.text("phase", phase, {.doc = "Pending, Completed, Failed, Ignored or Abandoned."});
+    restore.phase = restore_phase_of(phase);
     describe_restore_outcome(v, restore);
     v.end_object();
 }

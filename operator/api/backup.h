@@ -2,6 +2,7 @@
 // Secret and hold no key.
 #pragma once
 
+#include "lib/base/enum_names.h"
 #include "operator/api/field_visitor.h"
 
 namespace millrace::kube_operator::api {
@@ -43,20 +44,32 @@ struct BackupStatus {
     std::string checked_at{};
 };
 
-namespace restore_phase {
-inline constexpr const char* kPending = "Pending";
-inline constexpr const char* kChecking = "Checking";
-inline constexpr const char* kCopying = "Copying";
-inline constexpr const char* kOpening = "Opening";
-inline constexpr const char* kUnconfirmed = "Unconfirmed";
-inline constexpr const char* kCompleted = "Completed";
-inline constexpr const char* kFailed = "Failed";
-inline constexpr const char* kIgnored = "Ignored";      // there was data already
-inline constexpr const char* kAbandoned = "Abandoned";  // the field was removed before the restore
-}  // namespace restore_phase
+enum class RestorePhase : std::uint8_t {
+    none,  // there has been no restoreFrom
+    pending,
+    checking,
+    copying,
+    opening,
+    unconfirmed,
+    completed,
+    failed,
+    ignored,    // there was data already
+    abandoned,  // the field was removed before the restore
+    unknown,
+};
+inline constexpr std::string_view kRestorePhaseNames[] = {
+    "",          "Pending", "Checking", "Copying",   "Opening", "Unconfirmed",
+    "Completed", "Failed",  "Ignored",  "Abandoned", "Unknown"};
+
+constexpr std::string_view name_of(RestorePhase value) {
+    return kRestorePhaseNames[static_cast<std::size_t>(value)];
+}
+constexpr RestorePhase restore_phase_of(std::string_view word) {
+    return enum_named<RestorePhase>(kRestorePhaseNames, word);
+}
 
 struct RestoreStatus {
-    std::string phase{};  // empty: there has been no restoreFrom
+    RestorePhase phase = RestorePhase::none;
     std::string source{};
     std::string time{};
     std::string problem{};

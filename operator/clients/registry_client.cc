@@ -8,6 +8,7 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/json.h"
 #include "lib/base/text.h"
+#include "lib/tls/https.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/secrets.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -32,6 +33,16 @@ std::string schema_body(const api::KafkaSchemaSpec& spec) {
         one["version"] = reference.version.value_or(-1);
     }
     return kube::to_text(body);
+}
+
+// A reference that names no context, such as ":.staging:", is in that of the schema's subject.
+std::vector<api::SchemaReference> qualified_references(const api::KafkaSchema& schema) {
+    const std::string context = schema.subject().substr(0, schema.subject().rfind(':') + 1);
+    std::vector<api::SchemaReference> references = schema.spec.references;
+    for (api::SchemaReference& reference : references) {
+        reference.subject.insert(0, reference.subject.starts_with(':') ? "" : context);
+    }
+    return references;
 }
 
 // The path of the result is still percent-encoded.
@@ -104,14 +115,16 @@ std::optional<RegistryClient::Target> RegistryClient::find_target(const Caches& 
     return std::nullopt;
 }
 
-RegistryClient::RegistryClient(runtime::Loop& loop, Target target)
-    : x_loop(loop),
-      x_target(std::move(target)),
-      x_http(runtime::make_http_client(
-          loop, {.base_url = x_target.url,
-                 .stores = {.trusted = x_target.trusted, .server_name = x_target.server_name},
-                 .connect_timeout = 2s,
-                 .response_bytes_max = 4 << 20})) {}
+RegistryClient::RegistryClient(runtime::Loop& loop, runtime::Network& network, Target target)
+    : x_target(std::move(target)),
+      x_http(loop, network,
+             {.base_url = x_target.url,
+              .tls = x_target.server_name.empty()
+                         ? nullptr
+                         : tls::https_layer({.trust_store = {.text = x_target.trusted},
+                                             .server_name = x_target.server_name}),
+              .pool = {.connections_max = 4, .connect_timeout = 2s},
+              .response_bytes_max = 4 << 20}) {}
 
 bool RegistryClient::is_busy() const {
     constexpr std::size_t kOpenMax = 32;
@@ -120,25 +133,53 @@ bool RegistryClient::is_busy() const {
 
 void RegistryClient::send(SchemaRequest request, const api::KafkaSchema& schema,
                           std::function<void(SchemaAnswer)> then) {
-    runtime::HttpRequest http = registry_request(request, schema);
-    if (schema.subject().contains('/')) {
-        http.headers[":path"] = http.path;
+    call(registry_request(request, schema), [this, references = qualified_references(schema),
+                                             then = std::move(then)](SchemaAnswer answer) {
+        if (answer.error_code == SchemaAnswer::kInvalidSchema) {
+            find_missing_reference(references, std::move(answer), then);
+        } else {
+            then(std::move(answer));
+        }
+    });
+}
+
+// The API has one code for all invalid schemas, so the registry is asked for each reference.
+void RegistryClient::find_missing_reference(std::vector<api::SchemaReference> references,
+                                            SchemaAnswer refusal, Then then) {
+    if (references.empty()) {
+        then(std::move(refusal));
+        return;
     }
-    http.path = runtime::percent_decode(http.path).value_or("/");
-    http.headers["content-type"] = "application/json";
+    const api::SchemaReference next = references.front();
+    references.erase(references.begin());
+    call({.path =
+              fmt::format("/subjects/{}/versions/{}", runtime::percent_encode(next.subject),
+                          next.version ? fmt::format("{}?deleted=true", *next.version) : "latest")},
+         [this, next, references = std::move(references), refusal = std::move(refusal),
+          then = std::move(then)](const SchemaAnswer& found) mutable {
+             if (found.error_code == 0) {
+                 find_missing_reference(references, refusal, then);
+             } else if (found.error_code / 100 == 404) {
+                 refusal.missing_reference = next;
+                 then(refusal);
+             } else {
+                 then(found);
+             }
+         });
+}
+
+void RegistryClient::call(runtime::HttpRequest request, Then then) {
+    request.headers[":path"] = request.path;
+    request.headers["content-type"] = "application/json";
     if (!x_target.login.empty()) {
-        http.headers["authorization"] = "Basic " + to_base64(x_target.login);
+        request.headers["authorization"] = "Basic " + to_base64(x_target.login);
     }
     ++x_open;
-    x_http->request(std::move(http), [this, then = std::move(then)](
-                                         const Result<runtime::HttpResponse>& response) mutable {
-        // The link may end with the pass, which therefore leaves the client's callback first.
-        x_loop.post(
-            [self = shared_from_this(), then = std::move(then), answer = schema_answer(response)] {
-                --self->x_open;
-                then(answer);
-            });
-    });
+    x_http.request(std::move(request),
+                   [this, then = std::move(then)](const Result<runtime::HttpResponse>& response) {
+                       --x_open;
+                       then(schema_answer(response));
+                   });
 }
 
 }  // namespace millrace::kube_operator::server

@@ -1,13 +1,13 @@
 // The operator's client of the schema registries that it runs.
 #pragma once
 
-#include "lib/http/http_client.h"
+#include "lib/http/url_client.h"
 #include "operator/reconcile/topics/plan_schema.h"
 #include "operator/state/caches.h"
 
 namespace millrace::kube_operator::server {
 
-class RegistryClient : public std::enable_shared_from_this<RegistryClient> {
+class RegistryClient {
  public:
     struct Target {
         std::string url;
@@ -21,7 +21,7 @@ class RegistryClient : public std::enable_shared_from_this<RegistryClient> {
     // A replica of the cluster's registry that serves; none: there is none.
     static std::optional<Target> find_target(const Caches& caches, const kube::ObjectName& cluster);
 
-    RegistryClient(runtime::Loop& loop, Target target);
+    RegistryClient(runtime::Loop& loop, runtime::Network& network, Target target);
 
     const Target& target() const { return x_target; }
     // Whether so many requests are open that no further pass should begin. A registry that hangs
@@ -31,9 +31,14 @@ class RegistryClient : public std::enable_shared_from_this<RegistryClient> {
               std::function<void(reconcile::SchemaAnswer)> then);
 
  private:
-    runtime::Loop& x_loop;
+    using Then = std::function<void(reconcile::SchemaAnswer)>;
+
+    void call(runtime::HttpRequest request, Then then);
+    void find_missing_reference(std::vector<api::SchemaReference> references,
+                                reconcile::SchemaAnswer refusal, Then then);
+
     Target x_target;
-    std::unique_ptr<runtime::HttpClient> x_http;
+    runtime::UrlClient x_http;
     std::size_t x_open = 0;
 };
 

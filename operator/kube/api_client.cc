@@ -5,6 +5,7 @@
 
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
+#include "lib/base/json.h"
 #include "lib/http/http_client.h"
 #include "operator/kube/json_text.h"
 #include "operator/kube/watch_decoder.h"
@@ -40,13 +41,20 @@ Errc code_of(int status, const std::string& reason) {
     }
 }
 
+bool is_forbidden_by_budget(const Json& status) {
+    const Json& causes = value_at(status, {"details", "causes"});
+    return std::any_of(causes.begin(), causes.end(), [](const Json& cause) {
+        return text_at(cause, {"reason"}) == "DisruptionBudget";
+    });
+}
+
 // The pause that an overloaded server asks for. An eviction that a disruption budget forbids has
 // the status 429 too, and is a real refusal.
 std::optional<Duration> requested_pause(const HttpResponse& response) {
     constexpr std::int64_t kSecondsMax = 60;
     const auto header = response.headers.find("retry-after");
     const bool has_header = header != response.headers.end();
-    if (response.status == 429 ? response.body.contains("disruption budget")
+    if (response.status == 429 ? is_forbidden_by_budget(json_or_null(response.body))
                                : response.status != 503 || !has_header) {
         return std::nullopt;
     }
@@ -68,8 +76,10 @@ Error response_error(const HttpResponse& response) {
     const std::string reason = status ? text_at(*status, {"reason"}) : std::string();
     const std::string text =
         message.empty() ? fmt::format("the API server answered {}", response.status) : message;
-    return {code_of(response.status, reason),
-            requested_pause(response) ? fmt::format("{}: {}", kOverloaded, text) : text};
+    const bool is_overloaded = requested_pause(response).has_value();
+    return {.code = is_overloaded ? Errc::overloaded : code_of(response.status, reason),
+            .message = is_overloaded ? "the API server is overloaded: " + text : text,
+            .peer_code = response.status};
 }
 
 Result<Json> read_object(const Result<HttpResponse>& response) {
@@ -357,7 +367,7 @@ class ApiClient final : public Client {
 }  // namespace
 
 bool is_overload(const Error& error) {
-    return error.code == Errc::busy && error.message.contains(kOverloaded);
+    return error.code == Errc::overloaded;
 }
 
 std::string ResourceType::api_version() const {

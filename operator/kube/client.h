@@ -117,9 +117,7 @@ class Client {
 };
 
 // Whether the server has only asked to come back later, which says nothing about the request.
-// It also recognizes such an error after a caller has added to its message.
 bool is_overload(const Error& error);
-inline constexpr std::string_view kOverloaded = "the API server is overloaded";
 
 // The path of a request below the server's root, query included where a scope asks for one.
 std::string object_path(const ResourceType& type, const ObjectName& name, Subresource subresource);

@@ -15,7 +15,7 @@ Informer::Informer(runtime::Loop& loop, Client& client, ResourceType type, ListS
       x_type(std::move(type)),
       x_scope(std::move(scope)),
       x_limits(limits),
-      x_pause(limits.retry_first),
+      x_backoff(limits.retry_first, limits.retry_longest),
       x_alive(std::make_shared<bool>(true)) {}
 
 Informer::~Informer() {
@@ -177,7 +177,7 @@ void Informer::open_watch() {
 
 void Informer::take_event(WatchEventKind kind, const JsonPtr& object) {
     x_resource_version = text_at(*object, {"metadata", "resourceVersion"});
-    x_pause = x_limits.retry_first;
+    x_backoff.succeeded();
     if (kind == WatchEventKind::deleted) {
         erase(name_of(*object));
     } else if (kind != WatchEventKind::bookmark) {
@@ -188,7 +188,7 @@ void Informer::take_event(WatchEventKind kind, const JsonPtr& object) {
 void Informer::end_watch(const Status& why) {
     // Only a server that ends watches soon is asked with growing pauses: what happens in a pause is seen after it.
     if (x_loop.now() - x_opened > x_limits.retry_longest) {
-        x_pause = x_limits.retry_first;
+        x_backoff.succeeded();
     }
     if (why) {
         // The server's time for one watch is over; the next one begins where this one ended.
@@ -204,8 +204,7 @@ void Informer::end_watch(const Status& why) {
 }
 
 void Informer::retry(bool with_list) {
-    const Duration pause = std::max(x_pause, x_client.retry_after(x_scope.name_space));
-    x_pause = std::min(x_pause * 2, x_limits.retry_longest);
+    const Duration pause = std::max(x_backoff.failed(), x_client.retry_after(x_scope.name_space));
     x_timer = x_loop.run_after(pause, [this, with_list] {
         if (with_list || x_resource_version.empty()) {
             read_list();

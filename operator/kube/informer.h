@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "lib/base/backoff.h"
 #include "operator/kube/client.h"
 
 namespace millrace::kube_operator::kube {
@@ -86,7 +87,7 @@ class Informer {
     std::string x_resource_version;
     std::string x_problem;
     runtime::TimerId x_timer = runtime::TimerId::none;
-    Duration x_pause{};
+    Backoff x_backoff;
     Instant x_opened{};  // the watch
     std::uint64_t x_lists = 0;
     bool x_synced = false;

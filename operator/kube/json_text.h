@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/base/json_path.h"
 #include "lib/base/result.h"
 #include "operator/kube/client.h"
 
@@ -18,19 +19,10 @@ Result<nlohmann::json> parse_json(std::string_view text);
 // Compact text; bytes that are no UTF-8 become the replacement character.
 std::string to_text(const nlohmann::json& value);
 
-// The value at a path of object keys, or a null value that lives as long as the program.
-const nlohmann::json& value_at(const nlohmann::json& object,
-                               std::initializer_list<std::string_view> path);
-
-// As above, as text; empty when it is absent or no string.
-std::string text_at(const nlohmann::json& object, std::initializer_list<std::string_view> path);
-
-// True when the value at the path is the boolean true.
-bool flag_at(const nlohmann::json& object, std::initializer_list<std::string_view> path);
-
-// The whole number at the path, or the fallback when it is absent or something else.
-std::int64_t number_at(const nlohmann::json& object, std::initializer_list<std::string_view> path,
-                       std::int64_t fallback = 0);
+using millrace::flag_at;
+using millrace::number_at;
+using millrace::text_at;
+using millrace::value_at;
 
 // metadata.namespace and metadata.name.
 ObjectName name_of(const nlohmann::json& object);

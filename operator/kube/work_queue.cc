@@ -1,5 +1,6 @@
 #include "operator/kube/work_queue.h"
 
+#include "lib/base/backoff.h"
 #include "lib/base/check.h"
 
 namespace millrace::kube_operator::kube {
@@ -72,12 +73,9 @@ void WorkQueue::done(const std::string& key) {
 }
 
 void WorkQueue::failed(const std::string& key, Instant now) {
-    constexpr std::uint32_t kDoublingsMax = 30;
     const std::uint32_t count = ++x_failures[key];
     finish(key);
-    const Duration pause =
-        x_limits.retry_first * (std::int64_t{1} << std::min(count - 1, kDoublingsMax));
-    add_at(key, now + std::min(pause, x_limits.retry_longest));
+    add_at(key, now + Backoff(x_limits.retry_first, x_limits.retry_longest).pause_after(count));
 }
 
 std::optional<Instant> WorkQueue::next_due() const {

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 #include "operator/api/names.h"
 #include "operator/resources/node.h"
 
@@ -29,26 +30,9 @@ constexpr auto kOwnDirectories = std::to_array<std::string_view>(
 constexpr const char* kKeySecretProblem =
     "refers to the Secret with the operator's key, which no other pod may read";
 
-// Returns an empty string if the path does not lead to a string.
-std::string string_in(const json& item, std::initializer_list<const char*> path) {
-    const json* at = &item;
-    for (const char* key : path) {
-        if (!at->contains(key)) {
-            return "";
-        }
-        at = &at->at(key);
-    }
-    return at->is_string() ? at->get<std::string>() : "";
-}
-
 bool is_at_or_below(std::string_view path, std::string_view directory) {
     return path.starts_with(directory) &&
            (path.size() == directory.size() || path[directory.size()] == '/');
-}
-
-// Returns null JSON if the item lacks the key, or is no object.
-json member_of(const json& item, const char* key) {
-    return item.contains(key) ? item.at(key) : json();
 }
 
 // Whether an entry of a container's security context grants nothing that the server lacks.
@@ -57,7 +41,7 @@ bool is_unprivileged(const std::string& key, const json& value) {
         return value == json(false);
     }
     if (key == "capabilities") {
-        return value.is_object() && member_of(value, "add").empty();
+        return value.is_object() && value_at(value, {"add"}).empty();
     }
     // The security context of the pod can set all of these too, but for the last.
     return key == "runAsUser" || key == "runAsGroup" || key == "runAsNonRoot" ||
@@ -66,7 +50,7 @@ bool is_unprivileged(const std::string& key, const json& value) {
 }
 
 std::string privilege_problem(const json& container) {
-    const json context = member_of(container, "securityContext");
+    const json& context = value_at(container, {"securityContext"});
     if (!context.is_null() && !context.is_object()) {
         return "has a securityContext that is not an object";
     }
@@ -76,11 +60,11 @@ std::string privilege_problem(const json& container) {
                 "cannot get privileges or capabilities; remove securityContext.{:.63}", key);
         }
     }
-    for (const json& port : member_of(container, "ports")) {
+    for (const json& port : value_at(container, {"ports"})) {
         if (port.contains("hostPort")) {
             return "cannot use the network of the host; remove hostPort";
         }
-        if (string_in(port, {"name"}) == "admin") {
+        if (text_at(port, {"name"}) == "admin") {
             return "has a port named admin, which Prometheus would take for the server's; rename it";
         }
     }
@@ -133,7 +117,7 @@ class TemplateScreen {
         json kept = json::array();
         std::set<std::string> ids;
         for (std::size_t i = 0; i < items.size(); ++i) {
-            const std::string id = string_in(items[i], {key});
+            const std::string id = text_at(items[i], {key});
             const std::string problem = id.empty()         ? fmt::format("needs a {}", key)
                                         : ids.contains(id) ? "is listed twice"
                                                            : std::invoke(check, this, items[i], id);
@@ -180,7 +164,7 @@ class TemplateScreen {
             (name.starts_with("KAFKA_") && !name.ends_with("_OPTS"))) {
             return "would be read as a setting of the server; put the setting into spec.config";
         }
-        return is_key_secret(string_in(variable, {"valueFrom", "secretKeyRef", "name"}))
+        return is_key_secret(text_at(variable, {"valueFrom", "secretKeyRef", "name"}))
                    ? kKeySecretProblem
                    : "";
     }
@@ -197,14 +181,14 @@ class TemplateScreen {
             return fmt::format("must have a name and exactly one of {}",
                                fmt::join(kVolumeSources, ", "));
         }
-        return is_key_secret(string_in(volume, {"secret", "secretName"})) ||
-                       is_key_secret(string_in(volume, {"csi", "nodePublishSecretRef", "name"}))
+        return is_key_secret(text_at(volume, {"secret", "secretName"})) ||
+                       is_key_secret(text_at(volume, {"csi", "nodePublishSecretRef", "name"}))
                    ? kKeySecretProblem
                    : "";
     }
 
     std::string mount_problem(const json& mount, const std::string& given) const {
-        if (!x_volumes.contains(string_in(mount, {"name"}))) {
+        if (!x_volumes.contains(text_at(mount, {"name"}))) {
             return "must name one of podTemplate.volumes";
         }
         const std::string path = given.ends_with('/') ? given.substr(0, given.size() - 1) : given;
@@ -234,7 +218,7 @@ class TemplateScreen {
         if (x_init_containers.contains(name)) {
             return "has the name of an init container; choose another one";
         }
-        if (string_in(container, {"image"}).empty()) {
+        if (text_at(container, {"image"}).empty()) {
             return "needs an image";
         }
         const std::string problem = privilege_problem(container);
@@ -244,15 +228,15 @@ class TemplateScreen {
     // Checks what an added container reads.
     std::string source_problem(const json& container) const {
         for (const char* list : {"env", "envFrom"}) {
-            for (const json& source : member_of(container, list)) {
-                if (is_key_secret(string_in(source, {"valueFrom", "secretKeyRef", "name"})) ||
-                    is_key_secret(string_in(source, {"secretRef", "name"}))) {
+            for (const json& source : value_at(container, {list})) {
+                if (is_key_secret(text_at(source, {"valueFrom", "secretKeyRef", "name"})) ||
+                    is_key_secret(text_at(source, {"secretRef", "name"}))) {
                     return kKeySecretProblem;
                 }
             }
         }
-        for (const json& mount : member_of(container, "volumeMounts")) {
-            const std::string volume = string_in(mount, {"name"});
+        for (const json& mount : value_at(container, {"volumeMounts"})) {
+            const std::string volume = text_at(mount, {"name"});
             if (!x_volumes.contains(volume)) {
                 return fmt::format(
                     "mounts {:.63}, which is not a data volume of the pod or one of podTemplate.volumes",

@@ -27,7 +27,7 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
       x_caches(runtime.loop, *x_client, x_options.namespaces, x_options.watches_secrets),
       x_events(runtime.loop, *x_client, kComponent),
       x_applier(*x_client, x_caches, x_events),
-      x_probe(runtime.loop),
+      x_probe(runtime.loop, runtime.network),
       x_links(runtime),
       x_key(runtime.loop, *x_client, x_options.key),
       x_watches(runtime,

@@ -19,7 +19,7 @@ std::shared_ptr<RegistryClient> registry_of(World& world, const kube::ObjectName
     }
     std::shared_ptr<RegistryClient>& link = world.registries[cluster];
     if (!link || link->target() != *target) {
-        link = std::make_shared<RegistryClient>(world.loop, *target);
+        link = std::make_shared<RegistryClient>(world.loop, world.runtime.network, *target);
     }
     return link;
 }

@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "lib/runtime/version.h"
+#include "lib/sasl/gss_library.h"
 
 namespace millrace::kube_operator::server {
 namespace {
@@ -68,7 +69,7 @@ void check_settings(ConfigCheck* check, SettingsQuestion question, SettingsCheck
                     then = std::move(then)](SettingsTexts refused) mutable {
         // A library that the operator's image lacks may be in the other one.
         std::erase_if(refused, [&question](const auto& entry) {
-            return !question.has_own_programs && entry.second.contains("needs MIT Kerberos");
+            return !question.has_own_programs && entry.second.contains(sasl::gss::kLibraryMissing);
         });
         if (refused.empty() || question.has_own_programs) {
             then(std::move(refused));

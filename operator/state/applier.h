@@ -22,7 +22,7 @@ class Applier {
 
     // about: the resource that events are recorded for. Objects that hold what is to be applied are left alone.
     // done gets what the API refused; what is left out then stands at reconcile::Action. Errors: connection_lost, timed_out:
-    // nobody answers; shutting_down: another operator may lead; busy: the server is overloaded. The rest was not tried.
+    // nobody answers; shutting_down: another operator may lead; overloaded: the server asks for a pause. The rest was not tried.
     using Performed = std::move_only_function<void(Result<std::vector<reconcile::Refusal>>)>;
     void perform(kube::JsonPtr about, std::vector<reconcile::Action> actions, Performed done);
 

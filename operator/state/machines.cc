@@ -39,29 +39,29 @@ std::string by_name(const reconcile::PodView& pod) {
 
 }  // namespace
 
-const Machines::Answer* Machines::find(const Query& query, Queries& used) const {
+const Machines::QueryResult* Machines::find(const Query& query, Queries& used) const {
     used.insert(query);
     return find_value(x_answers, query);
 }
 
 VolumeReach Machines::reach_of(const reconcile::ClaimView& claim, Queries& used) const {
-    const auto without = [&claim](const Answer* answer) {
+    const auto without = [&claim](const QueryResult* answer) {
         if (answer == nullptr || !is_rejection(*answer->error)) {
             return VolumeReach::unanswered;
         }
         return reconcile::creates_network_disks(claim.provisioner) ? VolumeReach::reachable
                                                                    : VolumeReach::unreadable;
     };
-    const Answer* volume = find({.volume = claim.volume_name}, used);
+    const QueryResult* volume = find({.volume = claim.volume_name}, used);
     if (volume == nullptr || volume->error) {
         return without(volume);
     }
     const auto lists =
-        to_vector<const Answer*>(volume->affinity.terms, [&](const kube::ListScope& term) {
+        to_vector<const QueryResult*>(volume->affinity.terms, [&](const kube::ListScope& term) {
             return find({"", term.label_selector, term.field_selector}, used);
         });
     std::vector<reconcile::MachineView> machines;
-    for (const Answer* list : lists) {
+    for (const QueryResult* list : lists) {
         if (list == nullptr || list->error) {
             return without(list);
         }
@@ -95,7 +95,8 @@ void Machines::describe(Pods& pods, const Claims& claims) const {
     Queries used;
     for (reconcile::PodView& pod : pods) {
         describe_volumes(pod, claims, used);
-        const Answer* answer = x_answers.empty() ? nullptr : find({.fields = by_name(pod)}, used);
+        const QueryResult* answer =
+            x_answers.empty() ? nullptr : find({.fields = by_name(pod)}, used);
         if (answer != nullptr && answer->error) {
             pod.machine.problem = nodes_problem(*answer->error);
             pod.machine.is_denied = is_rejection(*answer->error);
@@ -189,7 +190,7 @@ void Machines::send(Queries queries, runtime::Task then) {
 }
 
 void Machines::store(const Query& query, const Result<kube::JsonPtr>& reply) {
-    Answer answer{.received = x_loop.now()};
+    QueryResult answer{.received = x_loop.now()};
     if (!reply) {
         answer.error = reply.error();
     } else if (!query.volume.empty()) {

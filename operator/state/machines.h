@@ -37,7 +37,7 @@ class Machines {
 
         auto operator<=>(const Query&) const = default;
     };
-    struct Answer {
+    struct QueryResult {
         Instant received{};
         std::optional<Error> error{};
         VolumeAffinity affinity{};
@@ -47,7 +47,7 @@ class Machines {
     using Queries = std::set<Query>;
 
     // These three add the queries whose answers they use or lack to `used`.
-    const Answer* find(const Query& query, Queries& used) const;
+    const QueryResult* find(const Query& query, Queries& used) const;
     reconcile::VolumeReach reach_of(const reconcile::ClaimView& claim, Queries& used) const;
     void describe_volumes(reconcile::PodView& pod, const Claims& claims, Queries& used) const;
 
@@ -57,7 +57,7 @@ class Machines {
 
     runtime::Loop& x_loop;
     kube::Client& x_client;
-    std::map<Query, Answer> x_answers;  // a few for each pod, and none that is older than 30 s
+    std::map<Query, QueryResult> x_answers;  // a few for each pod, and none that is older than 30 s
     runtime::Life x_life;
 };
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/ip_address.h"
+#include "lib/tls/https.h"
 #include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::server {
@@ -53,16 +54,18 @@ kube::JsonPtr NodeProbe::Node::read(const Result<runtime::HttpResponse>& respons
 NodeProbe::Node& NodeProbe::node_at(const Question& question) {
     Node& node = x_nodes[key_of(question)];
     if (!node.http) {
-        runtime::HttpClientOptions options;
-        options.base_url = url_of(question);
-        options.stores = question.stores;
-        options.connect_timeout = kProbeTimeout;
-        options.read_timeout = kProbeTimeout;
-        options.idle_max = kProbeIdleMax;
-        options.response_bytes_max = kAnswerBytesMax;
-        options.threads = 1;
-        options.requests_max = 4;
-        node.http = runtime::make_http_client(x_loop, std::move(options));
+        runtime::UrlClientOptions options{
+            .base_url = url_of(question),
+            .pool = {.connect_timeout = kProbeTimeout, .idle_max = kProbeIdleMax},
+            .silence_max = kProbeTimeout,
+            .response_bytes_max = kAnswerBytesMax,
+            .requests_max = 4};
+        if (const auto& [key_store, trusted, name] = question.stores; !key_store.empty()) {
+            options.tls = tls::https_layer({.key_store = {.text = key_store},
+                                            .trust_store = {.text = trusted},
+                                            .server_name = name});
+        }
+        node.http = std::make_unique<runtime::UrlClient>(x_loop, x_network, std::move(options));
     }
     node.asked = x_loop.now();
     return node;

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/http/http_client.h"
+#include "lib/http/url_client.h"
 #include "operator/kube/client.h"
 
 namespace millrace::kube_operator::server {
@@ -23,10 +23,14 @@ class NodeProbe {
         std::int64_t port = 0;
         std::string path;  // the same for all questions of a port
         std::map<std::string, std::string> query{};
-        runtime::HttpClientOptions::Stores stores{};  // empty: plain text
+        struct Stores {
+            std::string key_store;  // PEM; empty: plain text
+            std::string trusted;
+            std::string server_name;  // that the certificate must have
+        } stores{};
     };
 
-    explicit NodeProbe(runtime::Loop& loop) : x_loop(loop) {}
+    NodeProbe(runtime::Loop& loop, runtime::Network& network) : x_loop(loop), x_network(network) {}
 
     // Asks all at once. done may run before ask returns when every answer is fresh.
     void ask(const std::vector<Question>& questions, Done done);
@@ -37,7 +41,7 @@ class NodeProbe {
 
  private:
     struct Node {
-        std::unique_ptr<runtime::HttpClient> http;
+        std::unique_ptr<runtime::UrlClient> http;
         kube::JsonPtr answer;
         Instant answered;
         Instant asked;
@@ -57,6 +61,7 @@ class NodeProbe {
     void forget_silent();
 
     runtime::Loop& x_loop;
+    runtime::Network& x_network;
     std::map<std::string, Node> x_nodes;  // by URL and stores
     std::uint64_t x_outdated = 0;         // how often: answers to earlier questions are not kept
 };

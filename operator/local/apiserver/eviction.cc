@@ -96,8 +96,13 @@ ApiResult<ApiOutcome> ApiCore::evict(Call& call) {
         const std::vector<JsonPtr> pods = x_store.list(call.resource->store_name(), space);
         for (const JsonPtr& budget : x_store.list(kBudgets, space)) {
             if (forbids(*budget, pods, *pod)) {
-                return refuse(too_many_requests(
-                    "Cannot evict pod as it would violate the pod's disruption budget."));
+                ApiError error = too_many_requests(
+                    "Cannot evict pod as it would violate the pod's disruption budget.");
+                error.causes.push_back({"DisruptionBudget",
+                                        "The disruption budget " + kube::name_of(*budget).name +
+                                            " allows no disruption",
+                                        ""});
+                return refuse(std::move(error));
             }
         }
     }

@@ -2,25 +2,17 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/backoff.h"
+
 namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
 
 // The kubelet's figures: 10 s doubled up to 5 min, forgotten after 10 min of running. The first restart does not wait.
-constexpr Duration kBackOffFirst = 10s;
-constexpr Duration kBackOffLongest = std::chrono::minutes(5);
+constexpr Backoff kRestartPauses{10s, std::chrono::minutes(5)};
 constexpr Duration kForgetAfter = std::chrono::minutes(10);
 constexpr Duration kBlockedRetry = 2s;
-
-Duration back_off(int failures) {
-    if (failures <= 1) {
-        return Duration{};
-    }
-    constexpr int kDoublingsMax = 10;
-    return std::min<Duration>(kBackOffFirst * (1 << std::min(failures - 2, kDoublingsMax)),
-                              kBackOffLongest);
-}
 
 Json ended_state(const ContainerEnd& end) {
     Json state = {{"exitCode", end.exit_code},
@@ -90,7 +82,7 @@ void ContainerMachine::on_ended(ContainerEnd end, Instant now) {
         return;
     }
     x_phase = Phase::waiting;
-    const Duration pause = back_off(x_failures);
+    const Duration pause = kRestartPauses.pause_after(static_cast<std::size_t>(x_failures - 1));
     x_next = now + pause;
     x_reason = pause > Duration{} ? "CrashLoopBackOff" : "ContainerCreating";
     x_message =

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/http/http_client.h"
+#include "lib/http/url_client.h"
 #include "lib/runtime/process.h"
 #include "lib/runtime/runtime.h"
 #include "operator/local/apiserver/api_core.h"
@@ -84,7 +84,8 @@ class PodRun : public std::enable_shared_from_this<PodRun> {
     void stop_all(Duration grace);
     void run_probes(Container& container);
     void ask(Container& container, ProbeKind kind);
-    void ask_https(const ProbeSpec& spec, std::function<void(bool)> answer);
+    void ask_http(const runtime::Endpoint& at, const ProbeSpec& spec,
+                  std::function<void(bool)> answer);
     void ask_exec(Container& container, const ProbeSpec& spec, std::function<void(bool)> answer);
     void take_answer(const std::string& name, std::uint64_t run, ProbeKind kind, bool good);
     void publish();
@@ -109,8 +110,8 @@ class PodRun : public std::enable_shared_from_this<PodRun> {
     std::span<const std::unique_ptr<Container>> x_init;
     std::span<const std::unique_ptr<Container>> x_containers;
     std::map<std::string, std::string> x_directories;
-    std::map<std::string, std::unique_ptr<runtime::HttpClient>>
-        x_clients;  // of probes, by base URL
+    // For probes, by base URL and timeout.
+    std::map<std::pair<std::string, Duration>, std::unique_ptr<runtime::UrlClient>> x_clients;
     std::string x_published;
     runtime::TimerId x_timer = runtime::TimerId::none;
     bool x_stopping = false;

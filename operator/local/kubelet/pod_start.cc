@@ -2,9 +2,9 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
+#include "lib/tls/https.h"
 #include "operator/kube/json_text.h"
 #include "operator/local/kubelet/pod_container.h"
-#include "operator/local/kubelet/probe_request.h"
 
 namespace millrace::kube_operator::local {
 
@@ -166,39 +166,35 @@ void PodRun::ask(Container& container, ProbeKind kind) {
             at, spec.timeout, [answer](const Result<std::unique_ptr<runtime::Stream>>& stream) {
                 answer(stream.has_value());
             });
-    } else if (spec.tls) {
-        ask_https(spec, answer);
     } else {
-        ask_over_http(x_context.runtime, at, spec.path, spec.timeout, answer);
+        ask_http(at, spec, answer);
     }
 }
 
-void PodRun::ask_https(const ProbeSpec& spec, std::function<void(bool)> answer) {
-    const std::string url =
-        fmt::format("https://{}:{}", spec.host.empty() ? x_address : spec.host, spec.port);
-    std::unique_ptr<runtime::HttpClient>& client = x_clients[url];
+// As a kubelet, it opens a connection for each probe, does not ask who the server is, and ignores a long body.
+void PodRun::ask_http(const runtime::Endpoint& at, const ProbeSpec& spec,
+                      std::function<void(bool)> answer) {
+    const std::string url = (spec.tls ? "https://" : "http://") + at.to_string();
+    std::unique_ptr<runtime::UrlClient>& client = x_clients[{url, spec.timeout}];
     if (!client) {
-        runtime::HttpClientOptions options;
-        options.base_url = url;
-        options.verify_server =
-            false;  // as a kubelet: the probe asks whether it lives, not who it is
-        options.connect_timeout = spec.timeout;
-        options.read_timeout = spec.timeout;
-        options.response_bytes_max = 64 << 10;
-        options.threads = 1;
-        client = runtime::make_http_client(x_context.runtime.loop, std::move(options));
+        const runtime::UrlClientOptions options{
+            .base_url = url,
+            .tls = spec.tls ? tls::https_layer({.accepts_any_server = true}) : nullptr,
+            .pool = {.connections_max = 4, .connect_timeout = spec.timeout, .idle_max = 0s},
+            .silence_max = spec.timeout,
+            .time_max = spec.timeout,
+            .response_bytes_max = 10 << 10};
+        client = std::make_unique<runtime::UrlClient>(x_context.runtime.loop,
+                                                      x_context.runtime.network, options);
     }
-    runtime::HttpRequest request;
-    const std::size_t mark = spec.path.find('?');
-    request.path = spec.path.substr(0, mark);
-    if (mark != std::string::npos) {
-        const std::size_t equals = spec.path.find('=', mark);
-        request.query[spec.path.substr(mark + 1, equals - mark - 1)] =
-            equals == std::string::npos ? std::string() : spec.path.substr(equals + 1);
-    }
-    client->request(std::move(request),
+    const std::string target = (spec.path.starts_with('/') ? "" : "/") +
+                               runtime::percent_encode(spec.path, "/?%:@!$&'()*+,;=");
+    client->request({.headers = {{":path", target},
+                                 {"user-agent", "kube-probe/1.30"},
+                                 {"connection", "close"}}},
                     [answer = std::move(answer)](const Result<runtime::HttpResponse>& response) {
-                        answer(response && response->status >= 200 && response->status < 400);
+                        const int status = response ? response->status : response.error().peer_code;
+                        answer(status >= 200 && status < 400);
                     });
 }
 

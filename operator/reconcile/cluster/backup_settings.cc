@@ -7,8 +7,8 @@ api::BackupKey wanted_backup_key(const api::Backup& backup, const api::RestoreFr
     if (backup.is_set()) {
         return backup.key;
     }
-    return restore.phase == api::restore_phase::kIgnored ||
-                   restore.phase == api::restore_phase::kAbandoned
+    return restore.phase == api::RestorePhase::ignored ||
+                   restore.phase == api::RestorePhase::abandoned
                ? api::BackupKey()
                : from.key;
 }

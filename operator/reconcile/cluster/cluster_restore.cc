@@ -16,8 +16,6 @@
 namespace millrace::kube_operator::reconcile {
 namespace {
 
-namespace restore_phase = api::restore_phase;
-
 constexpr const char* kHasData = "the cluster had data already, so spec.restoreFrom does nothing";
 
 std::string status_text(std::string_view text) {
@@ -42,26 +40,25 @@ std::string cluster_attempt(const ClusterInput& input) {
         {std::to_string(input.cluster.metadata.generation), input.backup_key.version});
 }
 
-// Empty for a state that only a later release has.
-std::string phase_of_state(std::string_view state) {
-    namespace terms = kafka::restore_state;
-    static const std::map<std::string_view, std::string> kPhases{
-        {terms::kChecking, restore_phase::kChecking},
-        {terms::kCopying, restore_phase::kCopying},
-        {terms::kOpening, restore_phase::kOpening},
-        {terms::kUnconfirmed, restore_phase::kUnconfirmed},
-        {terms::kDone, restore_phase::kCompleted},
-        {terms::kFailed, restore_phase::kFailed}};
-    return value_or(kPhases, state, "");
+api::RestorePhase phase_of_state(kafka::RestoreState state) {
+    static const std::map<kafka::RestoreState, api::RestorePhase> kPhases{
+        {kafka::RestoreState::checking, api::RestorePhase::checking},
+        {kafka::RestoreState::copying, api::RestorePhase::copying},
+        {kafka::RestoreState::opening, api::RestorePhase::opening},
+        {kafka::RestoreState::unconfirmed, api::RestorePhase::unconfirmed},
+        {kafka::RestoreState::done, api::RestorePhase::completed},
+        {kafka::RestoreState::failed, api::RestorePhase::failed}};
+    return value_or(kPhases, state, api::RestorePhase::unknown);
 }
 
 // Each write of the status leads to another pass, so figures alone are written only now and then.
 void follow_restore(const RestoreView& view, WallTime now, api::RestoreStatus& status) {
     constexpr std::int64_t kRefreshMillis = 5'000;
-    const std::string phase = phase_of_state(view.state);
+    const api::RestorePhase phase = phase_of_state(view.state);
     const std::optional<WallTime> checked = api::parse_time(status.checked_at);
-    if (phase.empty() || (phase == status.phase && status.id == view.id && checked &&
-                          std::abs(now.millis - checked->millis) < kRefreshMillis)) {
+    if (phase == api::RestorePhase::unknown ||
+        (phase == status.phase && status.id == view.id && checked &&
+         std::abs(now.millis - checked->millis) < kRefreshMillis)) {
         return;
     }
     status = {.phase = phase,
@@ -102,35 +99,36 @@ std::string awaited_before_order(const ClusterInput& input, const ClusterPlan& p
 bool was_just_refused(const ClusterInput& input, const api::RestoreStatus& status) {
     constexpr std::int64_t kPauseMillis = 20'000;
     const std::optional<WallTime> refused = api::parse_time(status.checked_at);
-    return status.phase == restore_phase::kFailed && status.attempt == cluster_attempt(input) &&
+    return status.phase == api::RestorePhase::failed && status.attempt == cluster_attempt(input) &&
            refused && std::abs(input.environment.now.millis - refused->millis) < kPauseMillis;
 }
 
 void order_restore(const ClusterInput& input, ClusterPlan& plan) {
     const api::RestoreFrom& from = input.cluster.spec.restore_from;
     api::RestoreStatus& status = plan.status.restore;
-    const auto become = [&](const char* phase, std::string_view problem) {
+    const auto become = [&](api::RestorePhase phase, std::string_view problem) {
         status = {.phase = phase, .source = from.source, .problem = status_text(problem)};
     };
     const std::optional<RestoreAnswer>& answer = input.answers.restore;
     if (const std::string fault = cluster_restore_fault(input); !fault.empty()) {
-        become(restore_phase::kPending, fault);
+        become(api::RestorePhase::pending, fault);
     } else if (input.backup && !input.backup->is_supported) {
-        become(restore_phase::kFailed,
+        become(api::RestorePhase::failed,
                "the image of the brokers cannot restore a backup; set a newer spec.image");
     } else if (const std::string awaited = awaited_before_order(input, plan); !awaited.empty()) {
-        become(restore_phase::kPending, awaited);
+        become(api::RestorePhase::pending, awaited);
     } else if (answer && answer->ticket == 0) {
-        const char* refused = answer->is_passing ? restore_phase::kPending : restore_phase::kFailed;
-        become(answer->refusal.empty() ? restore_phase::kChecking : refused, answer->refusal);
+        const auto refused =
+            answer->is_passing ? api::RestorePhase::pending : api::RestorePhase::failed;
+        become(answer->refusal.empty() ? api::RestorePhase::checking : refused, answer->refusal);
         status.id = answer->refusal.empty() ? std::optional(answer->id) : std::nullopt;
         status.attempt = cluster_attempt(input);
         status.checked_at =
-            status.phase == restore_phase::kFailed ? to_iso8601(input.environment.now) : "";
+            status.phase == api::RestorePhase::failed ? to_iso8601(input.environment.now) : "";
     } else if (answer || !was_just_refused(input, status)) {
         // The last refusal of this spec stays in the status while the order is repeated.
         if (status.attempt != cluster_attempt(input) || status.id) {
-            become(restore_phase::kPending, "the controller looks for the cut in the bucket");
+            become(api::RestorePhase::pending, "the controller looks for the cut in the bucket");
             status.attempt = cluster_attempt(input);
         }
         if (answer) {
@@ -145,8 +143,8 @@ void order_restore(const ClusterInput& input, ClusterPlan& plan) {
 // Whether the latest restore of the brokers says what the status is to say.
 bool is_restore_followed(const ClusterInput& input, const RestoreView& latest) {
     const api::RestoreStatus& before = input.cluster.status.restore;
-    if (latest.state != kafka::restore_state::kFailed) {
-        return before.phase != restore_phase::kIgnored ||
+    if (latest.state != kafka::RestoreState::failed) {
+        return before.phase != api::RestorePhase::ignored ||
                latest.source == input.cluster.spec.restore_from.source;
     }
     return input.cluster.spec.restore_from.is_set() && before.id == latest.id &&
@@ -165,21 +163,21 @@ void advance_restore(const ClusterInput& input, ClusterPlan& plan) {
     const bool is_open = is_restore_pending(status) || (has_view && is_restoring(status));
     if (!is_wanted) {
         if (is_open) {
-            status = {.phase = restore_phase::kAbandoned};
-        } else if (status.phase == restore_phase::kIgnored) {
+            status = {.phase = api::RestorePhase::abandoned};
+        } else if (status.phase == api::RestorePhase::ignored) {
             status = {};
         }
     } else if (!has_view) {
         if (is_open && !status.id) {
             order_restore(input, plan);
         }
-    } else if (input.backup->is_closed && status.phase != restore_phase::kUnconfirmed &&
-               status.phase != restore_phase::kCompleted) {
+    } else if (input.backup->is_closed && status.phase != api::RestorePhase::unconfirmed &&
+               status.phase != api::RestorePhase::completed) {
         order_restore(input, plan);
     } else if (input.backup->restore && status.id == input.backup->restore->id) {
         follow_restore(*input.backup->restore, input.environment.now, status);
     } else if (is_restore_pending(status)) {
-        status = {.phase = restore_phase::kIgnored, .problem = kHasData};
+        status = {.phase = api::RestorePhase::ignored, .problem = kHasData};
     }
 }
 
@@ -193,7 +191,7 @@ void confirm_restore(const ClusterInput& input, ClusterPlan& plan) {
         (!named.empty() && named == cluster.status.cluster_id) ||
         (!hold.empty() && value_or(cluster.metadata.annotations,
                                    std::string(api::kAnnotationConfirmRetention), "") == hold);
-    if (status.phase != restore_phase::kUnconfirmed || !is_confirmed || !input.backup) {
+    if (status.phase != api::RestorePhase::unconfirmed || !is_confirmed || !input.backup) {
         return;
     }
     // The phase follows the controller's next description.
@@ -240,10 +238,10 @@ void tell_restore(const ClusterInput& input, ClusterPlan& plan) {
         if (after.total_bytes && quarter(after) > quarter(before)) {
             tell("RestoreProgress", restore_progress(after));
         }
-    } else if (after.phase == restore_phase::kCompleted) {
+    } else if (after.phase == api::RestorePhase::completed) {
         tell("RestoreConfirmed",
              "The restore is confirmed. Retention, compaction and links go on.");
-    } else if (after.phase == restore_phase::kIgnored) {
+    } else if (after.phase == api::RestorePhase::ignored) {
         tell("RestoreIgnored", after.problem);
     }
 }
@@ -253,7 +251,7 @@ void tell_restore(const ClusterInput& input, ClusterPlan& plan) {
 void screen_restore(ClusterInput& input) {
     api::KafkaClusterStatus& status = input.cluster.status;
     const api::RestoreFrom& from = input.cluster.spec.restore_from;
-    if (!from.is_set() || !status.restore.phase.empty()) {
+    if (!from.is_set() || status.restore.phase != api::RestorePhase::none) {
         return;
     }
     input.is_restore_new = true;
@@ -262,15 +260,15 @@ void screen_restore(ClusterInput& input) {
                               return claim.second.marks.contains(std::string(kAnnotationRestored));
                           });
     status.restore =
-        has_data ? api::RestoreStatus{.phase = restore_phase::kIgnored, .problem = kHasData}
-                 : api::RestoreStatus{.phase = restore_phase::kPending, .source = from.source};
+        has_data ? api::RestoreStatus{.phase = api::RestorePhase::ignored, .problem = kHasData}
+                 : api::RestoreStatus{.phase = api::RestorePhase::pending, .source = from.source};
 }
 
 bool needs_backup_view(const api::KafkaCluster& cluster) {
     return cluster.spec.backup.is_set() || awaits_restore(cluster) ||
            cluster.status.features.levels.has(kafka::Feature::backup) ||
-           cluster.status.restore.phase == restore_phase::kUnconfirmed ||
-           (cluster.status.restore.phase == restore_phase::kAbandoned &&
+           cluster.status.restore.phase == api::RestorePhase::unconfirmed ||
+           (cluster.status.restore.phase == api::RestorePhase::abandoned &&
             cluster.status.rollout.phase != "Idle");
 }
 
@@ -298,15 +296,15 @@ void give_broker_backup(const ClusterInput& input, const api::Bucket& bucket, bo
     node.expects_restore =
         expects_restore(cluster) && bucket.is_set() && !node.backup_key_version.empty();
     // Brokers that were started closed have to be restarted to open without a restore.
-    if (restore.phase == restore_phase::kAbandoned) {
-        node.restore_attempt = restore.phase;
+    if (restore.phase == api::RestorePhase::abandoned) {
+        node.restore_attempt = api::name_of(restore.phase);
     }
 }
 
 void plan_restore(const ClusterInput& input, const std::vector<PoolNodes>& pools,
                   ClusterPlan& plan) {
     const api::RestoreStatus& status = plan.status.restore;
-    if (status.phase.empty()) {
+    if (status.phase == api::RestorePhase::none) {
         return;
     }
     advance_restore(input, plan);
@@ -326,14 +324,14 @@ std::optional<api::Condition> restore_readiness(const ClusterInput& input,
                                                 const api::RestoreStatus& restore) {
     if (is_restoring(restore)) {
         const char* later =
-            restore.phase == restore_phase::kCopying ? "RestoreCopying" : "RestoreOpening";
-        return not_ready(restore.phase == restore_phase::kChecking ? "RestoreChecking" : later,
+            restore.phase == api::RestorePhase::copying ? "RestoreCopying" : "RestoreOpening";
+        return not_ready(restore.phase == api::RestorePhase::checking ? "RestoreChecking" : later,
                          restore_progress(restore));
     }
-    if (restore.phase == restore_phase::kFailed) {
+    if (restore.phase == api::RestorePhase::failed) {
         return not_ready("RestoreFailed", restore.problem);
     }
-    if (restore.phase == restore_phase::kPending) {
+    if (restore.phase == api::RestorePhase::pending) {
         return not_ready("RestorePending", restore.problem);
     }
     if (input.backup && input.backup->is_closed) {

@@ -36,14 +36,14 @@ void end_member_restore(const EnsembleInput& input, EnsemblePlan& plan) {
     }
     const std::optional<RestoreView>& seen = input.backup->restore;
     if (!input.backup->is_supported) {
-        status.phase = api::restore_phase::kIgnored;
+        status.phase = api::RestorePhase::ignored;
         status.problem =
             "the image cannot restore a backup, so the ensemble has started empty; delete it with "
             "its claims, and create it again with a newer spec.image";
         plan.actions.emplace_back(Announce{true, "RestoreIgnored", status.problem});
         return;
     }
-    status.phase = api::restore_phase::kCompleted;
+    status.phase = api::RestorePhase::completed;
     status.problem.clear();
     status.time = seen && seen->time ? to_iso8601(*seen->time) : "";
     plan.actions.emplace_back(
@@ -61,18 +61,18 @@ std::string backup_name(const api::Metadata& ensemble) {
 void screen_restore(EnsembleInput& input) {
     const api::CoordinatorEnsembleSpec& spec = input.ensemble.spec;
     api::CoordinatorEnsembleStatus& status = input.ensemble.status;
-    if (!spec.restore_from.is_set() || !status.restore.phase.empty()) {
+    if (!spec.restore_from.is_set() || status.restore.phase != api::RestorePhase::none) {
         return;
     }
     input.is_restore_new = true;
     if (!status.member_ids.empty() || has_served(input) || !spec.take_over.empty() ||
         !spec.storage.claim.snapshot_name.empty()) {
         status.restore = {
-            .phase = api::restore_phase::kIgnored,
+            .phase = api::RestorePhase::ignored,
             .problem = "the ensemble had started already, so spec.restoreFrom does nothing"};
         return;
     }
-    status.restore = {.phase = api::restore_phase::kPending, .source = spec.restore_from.source};
+    status.restore = {.phase = api::RestorePhase::pending, .source = spec.restore_from.source};
 }
 
 std::string member_backup_fault(const EnsembleInput& input) {
@@ -131,9 +131,9 @@ std::optional<api::Condition> plan_restore(const EnsembleInput& input,
                                            EnsemblePlan& plan) {
     const api::RestoreFrom& from = input.ensemble.spec.restore_from;
     api::RestoreStatus& status = plan.status.restore;
-    if (status.phase == api::restore_phase::kIgnored && !from.is_set()) {
+    if (status.phase == api::RestorePhase::ignored && !from.is_set()) {
         status = {};
-    } else if (status.phase == api::restore_phase::kIgnored && input.is_restore_new) {
+    } else if (status.phase == api::RestorePhase::ignored && input.is_restore_new) {
         plan.actions.emplace_back(Announce{false, "RestoreIgnored", status.problem});
     }
     if (!is_restore_pending(status)) {
@@ -144,21 +144,20 @@ std::optional<api::Condition> plan_restore(const EnsembleInput& input,
         return std::nullopt;
     }
     if (!from.is_set()) {
-        status = {.phase = api::restore_phase::kAbandoned};
+        status = {.phase = api::RestorePhase::abandoned};
         return std::nullopt;
     }
     const RestoreView seen =
         input.backup && input.backup->restore ? *input.backup->restore : RestoreView();
     // Between two tries the member reports no problem. An outdated one reports that of another spec.
-    std::string problem =
-        seen.state == kafka::restore_state::kFailed ? seen.problem : status.problem;
+    std::string problem = seen.state == kafka::RestoreState::failed ? seen.problem : status.problem;
     if (!std::ranges::all_of(nodes, [&input](const resources::Node& node) {
             const PodView* pod = find_pod(input.pods, node.name());
             return pod != nullptr && pod->settings_hash == node.settings_hash();
         })) {
         problem.clear();
     }
-    status = {.phase = problem.empty() ? api::restore_phase::kPending : api::restore_phase::kFailed,
+    status = {.phase = problem.empty() ? api::RestorePhase::pending : api::RestorePhase::failed,
               .source = from.source,
               .problem = problem.substr(0, api::kRestoreTextMax),
               .attempt = ensemble_attempt(input)};
@@ -168,7 +167,7 @@ std::optional<api::Condition> plan_restore(const EnsembleInput& input,
     if (!problem.empty()) {
         return not_ready("RestoreFailed", status.problem);
     }
-    return seen.state == kafka::restore_state::kCopying
+    return seen.state == kafka::RestoreState::copying
                ? std::optional(not_ready("RestoreCopying", "reading the backup " + from.source))
                : std::nullopt;
 }

@@ -67,7 +67,7 @@ bool is_confirmed(const api::Metadata& cluster, const api::RetentionHoldStatus& 
 }
 
 bool is_backup_unconfirmed(const api::KafkaCluster& cluster) {
-    return cluster.status.restore.phase == api::restore_phase::kUnconfirmed;
+    return cluster.status.restore.phase == api::RestorePhase::unconfirmed;
 }
 
 struct ForeignData {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/base/time.h"
+#include "lib/kafka/backup_terms.h"
 
 namespace millrace::kube_operator::reconcile {
 
@@ -14,7 +15,7 @@ namespace millrace::kube_operator::reconcile {
 struct RestoreView {
     std::int64_t id = 0;
     std::string source{};
-    std::string state{};  // of kafka::restore_state
+    kafka::RestoreState state = kafka::RestoreState::unknown;
     std::string problem{};
     std::optional<std::int64_t> cut{};
     std::optional<WallTime> time{};

@@ -7,19 +7,19 @@
 namespace millrace::kube_operator::reconcile {
 
 bool is_restoring(const api::RestoreStatus& restore) {
-    return restore.phase == api::restore_phase::kChecking ||
-           restore.phase == api::restore_phase::kCopying ||
-           restore.phase == api::restore_phase::kOpening;
+    return restore.phase == api::RestorePhase::checking ||
+           restore.phase == api::RestorePhase::copying ||
+           restore.phase == api::RestorePhase::opening;
 }
 
 bool is_restore_pending(const api::RestoreStatus& restore) {
-    return restore.phase == api::restore_phase::kPending ||
-           restore.phase == api::restore_phase::kFailed;
+    return restore.phase == api::RestorePhase::pending ||
+           restore.phase == api::RestorePhase::failed;
 }
 
 bool awaits_restore(const api::KafkaCluster& cluster) {
     const api::RestoreStatus& restore = cluster.status.restore;
-    return restore.phase.empty()
+    return restore.phase == api::RestorePhase::none
                ? cluster.spec.restore_from.is_set() && cluster.status.cluster_id.empty()
                : is_restore_pending(restore) || is_restoring(restore);
 }

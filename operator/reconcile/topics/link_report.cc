@@ -4,6 +4,7 @@
 
 #include "lib/base/text.h"
 #include "lib/java/java_pattern.h"
+#include "lib/kafka/link_terms.h"
 #include "operator/reconcile/model/plan.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -40,10 +41,6 @@ void add_stopped_partitions(const ObservedMirror& topic, api::LinkFigures& figur
 }
 
 }  // namespace
-
-bool is_cut_over(std::string_view state) {
-    return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
-}
 
 Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view pattern) {
     if (const auto named = std::ranges::find(link.topics, pattern, &ObservedMirror::name);
@@ -82,7 +79,7 @@ api::LinkFigures figures_of(const ObservedLink& link) {
     std::int64_t late = 0;  // -1 as soon as it is unknown for one topic
     for (const ObservedMirror& topic : link.topics) {
         add_stopped_partitions(topic, figures);
-        if (is_cut_over(topic.state)) {
+        if (is_cut_over(kafka::link_state_of(topic.state))) {
             ++writable;
             aborted += topic.aborted_count;
             late = late < 0 || topic.late_records < 0
@@ -95,7 +92,7 @@ api::LinkFigures figures_of(const ObservedLink& link) {
         figures.aborted_transactions = aborted;
         figures.late_records = known_figure(late);
     }
-    if (!is_cut_over(link.state) && !link.topics.empty()) {
+    if (!is_cut_over(kafka::link_state_of(link.state)) && !link.topics.empty()) {
         figures.lag_records = known_figure(link.lag_records);
         figures.lag_s = known_seconds(link.lag_ms);
         figures.bytes_per_second = known_figure(link.bytes_per_second);
@@ -109,16 +106,17 @@ TopicMirroring mirroring_of(const std::string& topic, std::span<const ObservedLi
     TopicMirroring mirroring;
     for (const ObservedLink& link : observed) {
         const auto found = std::ranges::find(link.topics, topic, &ObservedMirror::name);
-        if (found != link.topics.end() && !is_cut_over(found->state)) {
+        if (found != link.topics.end() && !is_cut_over(kafka::link_state_of(found->state))) {
             mirroring.mirrored_by = link.name;
-        } else if (found == link.topics.end() && !is_cut_over(link.state) &&
+        } else if (found == link.topics.end() && !is_cut_over(kafka::link_state_of(link.state)) &&
                    selects_topic(setting_of(link, kafka::link_setting::kTopics), topic)) {
             mirroring.expected_from = link.name;
         }
     }
     for (const api::ClusterLink& link : declared) {
         const auto found = std::ranges::find(observed, link.metadata.name, &ObservedLink::name);
-        const bool has_ended = found != observed.end() && is_cut_over(found->state);
+        const bool has_ended =
+            found != observed.end() && is_cut_over(kafka::link_state_of(found->state));
         if (!has_ended && !link.metadata.deleting() && selects_topic(link.spec.topics, topic)) {
             mirroring.expected_from = link.metadata.name;
         }

@@ -12,9 +12,6 @@ namespace millrace::kube_operator::reconcile {
 using ObservedLink = kafka::DescribeLinksResponse::Link;
 using ObservedMirror = ObservedLink::Topic;
 
-// For the state of a link or of one of its topics.
-bool is_cut_over(std::string_view state);
-
 // The topics that a request with this pattern concerns. As in the brokers, the name of a topic
 // stands for that topic alone. Errors: invalid_argument.
 using Mirrors = std::vector<const ObservedMirror*>;

@@ -7,6 +7,7 @@
 
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
+#include "lib/kafka/link_terms.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/stop_state.h"
@@ -16,15 +17,18 @@ namespace {
 
 using kafka::LinkAction;
 namespace link_setting = kafka::link_setting;
-namespace link_state = kafka::link_state;
 
-bool is_failing_over(std::string_view state) {
-    return state == link_state::kFailingOver || is_cut_over(state);
+kafka::LinkState state_of_mirror(const ObservedMirror* topic) {
+    return kafka::link_state_of(topic->state);
+}
+
+bool is_failing_over(kafka::LinkState state) {
+    return state == kafka::LinkState::failing_over || is_cut_over(state);
 }
 
 // Whether no cut-over has begun.
-bool is_following(std::string_view state) {
-    return state != link_state::kPromoting && !is_failing_over(state);
+bool is_following(kafka::LinkState state) {
+    return state != kafka::LinkState::promoting && !is_failing_over(state);
 }
 
 bool wants_end(const api::ClusterLinkSpec& spec) {
@@ -60,7 +64,7 @@ std::optional<LinkRequest> next_failover(const LinkInput& input, api::ClusterLin
             continue;
         }
         if (!std::ranges::all_of(topics_of(*input.observed, entry), is_failing_over,
-                                 &ObservedMirror::state)) {
+                                 state_of_mirror)) {
             return LinkRequest{LinkAction::failover, entry.topics};
         }
         status.failed_over.push_back(entry.topics);
@@ -79,15 +83,16 @@ bool has_unwanted_promotion(const api::ClusterLinkSpec& spec, const ObservedLink
             std::ranges::copy(topics_of(link, entry), std::inserter(wanted, wanted.end()));
         }
     }
-    return link.state == link_state::kPromoting ||
+    return kafka::link_state_of(link.state) == kafka::LinkState::promoting ||
            std::ranges::any_of(link.topics, [&wanted](const ObservedMirror& topic) {
-               return topic.state == link_state::kPromoting && !wanted.contains(&topic);
+               return kafka::link_state_of(topic.state) == kafka::LinkState::promoting &&
+                      !wanted.contains(&topic);
            });
 }
 
 std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec,
                                                 const ObservedLink& link) {
-    const bool is_paused = link.state == link_state::kPaused;
+    const bool is_paused = kafka::link_state_of(link.state) == kafka::LinkState::paused;
     if (has_unwanted_promotion(spec, link) || (is_paused && spec.state != api::kLinkPaused)) {
         return LinkRequest{LinkAction::resume};
     }
@@ -100,12 +105,13 @@ std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec
 std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
                                           const ObservedLink& link) {
     if (spec.state == api::kLinkPromoted) {
-        return is_following(link.state) ? std::optional(LinkRequest{LinkAction::promote})
-                                        : std::nullopt;
+        return is_following(kafka::link_state_of(link.state))
+                   ? std::optional(LinkRequest{LinkAction::promote})
+                   : std::nullopt;
     }
     for (const api::LinkCutOver& entry : spec.cut_overs) {
         if (entry.state == api::kLinkPromoted &&
-            std::ranges::any_of(topics_of(link, entry), is_following, &ObservedMirror::state)) {
+            std::ranges::any_of(topics_of(link, entry), is_following, state_of_mirror)) {
             return LinkRequest{LinkAction::promote, entry.topics};
         }
     }
@@ -116,7 +122,9 @@ api::Condition ended_readiness(const api::ClusterLinkSpec& spec, const ObservedL
     const std::string state = link_state_name(link.state);
     if (spec.state == state || spec.state == api::kLinkFailedOver) {
         return condition("Ready", true,
-                         link.state == link_state::kPromoted ? "Promoted" : "FailedOver",
+                         kafka::link_state_of(link.state) == kafka::LinkState::promoted
+                             ? "Promoted"
+                             : "FailedOver",
                          fmt::format("{} topics accept writes", link.topics.size()));
     }
     return not_ready("LinkEnded",
@@ -126,8 +134,11 @@ api::Condition ended_readiness(const api::ClusterLinkSpec& spec, const ObservedL
 
 std::optional<api::Condition> cut_over_progress(const ObservedLink& link) {
     for (const ObservedMirror& topic : link.topics) {
-        if (!is_following(topic.state) && !is_cut_over(topic.state)) {
-            return not_ready(topic.state == link_state::kPromoting ? "Promoting" : "FailingOver",
+        if (!is_following(kafka::link_state_of(topic.state)) &&
+            !is_cut_over(kafka::link_state_of(topic.state))) {
+            return not_ready(kafka::link_state_of(topic.state) == kafka::LinkState::promoting
+                                 ? "Promoting"
+                                 : "FailingOver",
                              fmt::format("topic {} is {}{}{:.1000}", topic.name, topic.state,
                                          topic.waiting_for.empty() ? "" : ": ", topic.waiting_for));
         }
@@ -170,7 +181,7 @@ api::Condition link_readiness(const api::ClusterLinkSpec& spec, const ObservedLi
     if (wants_end(spec)) {
         return not_ready("Altering", "the link is " + link.state);
     }
-    if (link.state == link_state::kPaused) {
+    if (kafka::link_state_of(link.state) == kafka::LinkState::paused) {
         return condition("Ready", true, "LinkPaused", "the link copies nothing, as asked");
     }
     if (!link.problems.empty()) {
@@ -214,10 +225,10 @@ api::Condition plan_absent_link(const LinkInput& input, LinkPlan& plan) {
 api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     const api::ClusterLinkSpec& spec = input.link.spec;
     const ObservedLink& link = *input.observed;
-    if (is_cut_over(link.state)) {
+    if (is_cut_over(kafka::link_state_of(link.state))) {
         return ended_readiness(spec, link);
     }
-    if (link.state == link_state::kFailingOver) {
+    if (kafka::link_state_of(link.state) == kafka::LinkState::failing_over) {
         return cut_over_progress(link).value_or(
             not_ready("FailingOver", "the link is failing over"));
     }
@@ -236,8 +247,10 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
 
 // The spec of a resource that is being deleted can still change, and is still carried out.
 api::Condition plan_link_removal(const LinkInput& input, LinkPlan& plan) {
-    const auto mirrors = std::ranges::count_if(input.observed->topics, std::not_fn(is_cut_over),
-                                               &ObservedMirror::state);
+    const auto mirrors =
+        std::ranges::count_if(input.observed->topics, [](const ObservedMirror& topic) {
+            return !is_cut_over(kafka::link_state_of(topic.state));
+        });
     if (mirrors == 0) {
         plan.request = {LinkAction::remove};
         return not_ready("Altering", "the link is being removed");
@@ -266,7 +279,7 @@ std::optional<api::Condition> link_blocker(const LinkInput& input) {
         return wait;
     }
     // The restored links stay paused until then, whatever their resources say.
-    if (input.cluster->status.restore.phase == api::restore_phase::kUnconfirmed) {
+    if (input.cluster->status.restore.phase == api::RestorePhase::unconfirmed) {
         return not_ready(
             kWaitingForRestore,
             fmt::format("the restore of KafkaCluster {} is not confirmed yet", cluster));

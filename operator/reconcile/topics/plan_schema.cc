@@ -16,18 +16,23 @@ constexpr std::int64_t kNoSubject = 40401;
 constexpr std::int64_t kSubjectDeleted = 40404;
 constexpr std::int64_t kNoSubjectConfig = 40408;
 constexpr std::int64_t kIncompatibleSchema = 40901;
-constexpr std::int64_t kInvalidSchema = 42201;
 constexpr std::int64_t kRegistryReadOnly = 42205;
 constexpr std::int64_t kStillReferenced = 42206;
 
 api::Condition schema_failure(const SchemaAnswer& answer) {
+    if (const auto& missing = answer.missing_reference) {
+        const std::string version =
+            missing->version ? fmt::format("version {}", *missing->version) : "the latest version";
+        return not_ready(
+            "ReferenceMissing",
+            fmt::format(
+                "Invalid schema: the reference {:.900} names {} of the subject '{:.900}', which does not exist",
+                missing->name, version, missing->subject));
+    }
     const std::int64_t code = answer.error_code;
     const char* reason = "RegistryUnreachable";
     if (code == kIncompatibleSchema || code == 409) {
         reason = "Incompatible";
-    } else if (code == kInvalidSchema &&
-               answer.message.starts_with("Invalid schema: the reference ")) {
-        reason = "ReferenceMissing";
     } else if (code == kRegistryReadOnly) {
         reason = "RegistryReadOnly";
     } else if (code == kStillReferenced) {
@@ -35,12 +40,7 @@ api::Condition schema_failure(const SchemaAnswer& answer) {
     } else if (code / 100 == 422 || code == 413) {
         reason = "SchemaRefused";
     }
-    std::string message = fmt::format("{:.2000}", answer.message);
-    constexpr std::string_view kLatest = "names version -1";
-    if (const std::size_t at = message.find(kLatest); at != std::string::npos) {
-        message.replace(at, kLatest.size(), "names the latest version");
-    }
-    return not_ready(reason, std::move(message));
+    return not_ready(reason, fmt::format("{:.2000}", answer.message));
 }
 
 // Why the resource may not act on its subject. It can then be deleted without a trace.

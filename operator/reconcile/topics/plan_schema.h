@@ -21,6 +21,7 @@ enum class SchemaRequest {
 
 struct SchemaAnswer {
     static constexpr std::int64_t kUnreachable = 503;
+    static constexpr std::int64_t kInvalidSchema = 42201;
 
     std::int64_t error_code = 0;  // the registry's, or else an HTTP status; 0: success
     std::string message;
@@ -28,6 +29,7 @@ struct SchemaAnswer {
     std::int64_t version = 0;
     std::string level{};
     std::string alias{};
+    std::optional<api::SchemaReference> missing_reference{};  // why the schema is invalid
 };
 
 struct SchemaInput {

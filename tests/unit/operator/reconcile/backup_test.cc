@@ -88,7 +88,8 @@ ClusterInput in_state(const std::string& state) {
     input.answers.restore = RestoreAnswer{.id = 4};
     pass(input);
     input.backup->is_closed = state != "unconfirmed" && state != "done";
-    input.backup->restore = RestoreView{.id = 4, .source = "old", .state = state};
+    input.backup->restore =
+        RestoreView{.id = 4, .source = "old", .state = kafka::restore_state_of(state)};
     pass(input);
     return input;
 }
@@ -237,7 +238,7 @@ TEST_CASE("a restore is ordered once, when all brokers are up") {
     REQUIRE(told(input, "Ready").reason == "RestoreChecking");
     input.backup.reset();
     REQUIRE(!pass(input).requests.restore);
-    REQUIRE(input.cluster.status.restore.phase == "Checking");
+    REQUIRE(input.cluster.status.restore.phase == api::RestorePhase::checking);
 }
 
 TEST_CASE("a restore shows its progress every five seconds, and ends with its report") {
@@ -252,7 +253,7 @@ TEST_CASE("a restore shows its progress every five seconds, and ends with its re
     REQUIRE(told(input, "Ready").message.contains("about 12 s left"));
     const std::string hash = brokers_of(input).at(0).settings_hash();
 
-    restore.state = "unconfirmed";
+    restore.state = kafka::RestoreState::unconfirmed;
     restore.report = {"One transaction was aborted."};
     input.backup->is_closed = false;
     REQUIRE(tells(pass(input), "Restored"));
@@ -305,7 +306,7 @@ TEST_CASE("an order that takes long is followed by its ticket, unless the spec c
     }
     const ClusterPlan plan = pass(input);
     REQUIRE((plan.requests.restore && plan.requests.restore_ticket == 0));
-    REQUIRE(plan.status.restore.phase == "Pending");
+    REQUIRE(plan.status.restore.phase == api::RestorePhase::pending);
 }
 
 TEST_CASE("brokers are restarted to open when a restore is given up") {
@@ -356,7 +357,7 @@ TEST_CASE("only the confirmation of a restore ends its hold") {
     REQUIRE(input.cluster.status.retention_hold.id.empty());
 
     input.cluster.spec.restore_from.confirmed_for = "of an earlier restore";
-    input.backup->restore->state = "unconfirmed";
+    input.backup->restore->state = kafka::RestoreState::unconfirmed;
     input.backup->is_closed = false;
     pass(input);
     REQUIRE(!pass(input).requests.confirms_restore);
@@ -370,7 +371,7 @@ TEST_CASE("only the confirmation of a restore ends its hold") {
     }
     const ClusterPlan plan = pass(input);
     REQUIRE((plan.requests.confirms_restore && plan.requests.defaults.empty()));
-    input.backup->restore->state = "done";
+    input.backup->restore->state = kafka::RestoreState::done;
     REQUIRE(tells(pass(input), "RestoreConfirmed"));
 }
 
@@ -418,7 +419,7 @@ TEST_CASE("a topic waits for a restore, deletes nothing meanwhile, and then adop
     REQUIRE(plan_topic(deleted).actions.size() == 1);
 
     input.topic.status = waiting.status;
-    input.cluster->status.restore.phase = "Unconfirmed";
+    input.cluster->status.restore.phase = api::RestorePhase::unconfirmed;
     REQUIRE(plan_topic(input).status.adopted_config == input.observed->config);
 }
 

@@ -69,8 +69,9 @@ TEST_CASE("members forget the backup to start from once one has served, without 
     REQUIRE(defaults_of(input).ends_with(
         " millrace.restore.from=old millrace.restore.time=2026-01-01T00:00:00Z"));
     input.pods[0].ready = true;
-    input.backup = BackupView{.restore = RestoreView{.state = "done", .time = WallTime{0}}};
-    REQUIRE(pass(input).status.restore.phase == "Completed");
+    input.backup = BackupView{
+        .restore = RestoreView{.state = kafka::restore_state_of("done"), .time = WallTime{0}}};
+    REQUIRE(pass(input).status.restore.phase == api::RestorePhase::completed);
     REQUIRE(input.ensemble.status.restore.time == "1970-01-01T00:00:00Z");
     REQUIRE(!defaults_of(input).contains("restore.from"));
     input.ensemble.spec.restore_from = {};
@@ -79,20 +80,21 @@ TEST_CASE("members forget the backup to start from once one has served, without 
 
 TEST_CASE("a member's refusal to restore is shown until a corrected spec restarts the members") {
     EnsembleInput input = restoring();
-    input.backup = BackupView{.restore = RestoreView{.state = "failed", .problem = "no snapshot"}};
+    input.backup = BackupView{.restore = RestoreView{.state = kafka::restore_state_of("failed"),
+                                                     .problem = "no snapshot"}};
     REQUIRE(told(pass(input), "Ready").reason == "RestoreFailed");
-    input.backup->restore = RestoreView{.state = "copying"};
+    input.backup->restore = RestoreView{.state = kafka::restore_state_of("copying")};
     REQUIRE(told(pass(input), "Ready").message == "no snapshot");
     input.ensemble.spec.restore_from.source = "older";
     const EnsemblePlan plan = pass(input);
-    REQUIRE(plan.status.restore.phase == "Pending");
+    REQUIRE(plan.status.restore.phase == api::RestorePhase::pending);
     REQUIRE(ensemble_fixture::deleted_pods(plan).size() == 1);
 }
 
 TEST_CASE("an image that starts empty in place of a restore is not called restored") {
     EnsembleInput input = restoring();
     input.pods[0].ready = true;
-    REQUIRE(pass(input).status.restore.phase == "Pending");
+    REQUIRE(pass(input).status.restore.phase == api::RestorePhase::pending);
     input.backup = BackupView{.is_supported = false};
     REQUIRE(pass(input).status.restore.problem.contains("has started empty"));
 }
@@ -105,7 +107,7 @@ TEST_CASE("restoreFrom does nothing to an ensemble that has served") {
         input.ensemble.status = {};
         input.pods.clear();
     }
-    REQUIRE(pass(input).status.restore.phase == "Ignored");
+    REQUIRE(pass(input).status.restore.phase == api::RestorePhase::ignored);
     REQUIRE(ensemble_fixture::deleted_pods(pass(input)).empty());
     REQUIRE(!defaults_of(input).contains("restore.from"));
 }
