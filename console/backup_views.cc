@@ -36,8 +36,8 @@ json restore_json(const Row& row) {
 }
 
 bool has_ended(const DescribedRestore& restore) {
-    return restore.state == kafka::restore_state::kDone ||
-           restore.state == kafka::restore_state::kFailed;
+    return kafka::restore_state_of(restore.state) == kafka::RestoreState::done ||
+           kafka::restore_state_of(restore.state) == kafka::RestoreState::failed;
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ bool ClusterBackup::is_too_old() const {
 
 bool ClusterBackup::awaits_confirmation() const {
     return std::ranges::any_of(x_described.restores, [](const Described::Restore& restore) {
-        return restore.state == kafka::restore_state::kUnconfirmed;
+        return kafka::restore_state_of(restore.state) == kafka::RestoreState::unconfirmed;
     });
 }
 

@@ -7,10 +7,6 @@
 
 namespace millrace::console {
 
-bool is_cut_over(std::string_view state) {
-    return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
-}
-
 std::int64_t stopped_partitions(const ClusterLink::Topic& topic) {
     return std::ranges::count_if(topic.partitions, [](const auto& one) { return one.is_stopped; });
 }
@@ -30,7 +26,7 @@ void ClusterLinks::take(std::vector<ClusterLink> links, Instant now) {
     x_mirrors.clear();
     for (std::size_t index = 0; index < x_links.size(); ++index) {
         for (const ClusterLink::Topic& topic : x_links[index].topics) {
-            if (!is_cut_over(topic.state)) {
+            if (!is_cut_over(kafka::link_state_of(topic.state))) {
                 x_mirrors[topic.name] = index;
             }
         }

@@ -16,8 +16,6 @@ namespace millrace::console {
 
 using ClusterLink = kafka::DescribeLinksResponse::Link;
 
-// Whether a link or a topic in this state has been promoted or failed over.
-bool is_cut_over(std::string_view state);
 std::int64_t stopped_partitions(const ClusterLink::Topic& topic);
 std::int64_t stopped_partitions(const ClusterLink& link);
 

@@ -30,6 +30,7 @@ struct Networks {
     runtime::Network& browsers;
     runtime::Network& kafka;
     runtime::Network& zookeeper;
+    runtime::Network& registry;
 };
 
 // It sends nothing to the cluster until a page asks. No callback runs after the destructor.

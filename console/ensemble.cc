@@ -119,6 +119,7 @@ void show_ensemble(Call& call, const std::vector<EnsemblePoll::Server>& servers)
             object({{"address", server.address.to_string()},
                     {"mode", text(figure("Mode"))},
                     {"error", text(why_not_serving(server))},
+                    {"refuses_word", refuses_word(server)},
                     {"zxid", text(figure("Zxid"))},
                     {"znodes", java::parse_int64(figure("Node count")).value_or(kUnknown)},
                     {"connections", java::parse_int64(figure("Connections")).value_or(kUnknown)},

@@ -27,7 +27,7 @@ json link_json(const ClusterLink& link) {
     }
     return object({{"name", link.name},
                    {"state", link.state},
-                   {"cut_over", is_cut_over(link.state)},
+                   {"cut_over", is_cut_over(kafka::link_state_of(link.state))},
                    {"source", link_setting(link, kafka::link_setting::kSource)},
                    {"source_cluster_id", link.source_cluster_id},
                    {"topic_pattern", link_setting(link, kafka::link_setting::kTopics)},
@@ -46,7 +46,7 @@ json link_topic_json(const Row& row) {
     const auto& topic = row.as<ClusterLink::Topic>();
     return object({{"name", topic.name},
                    {"state", topic.state},
-                   {"cut_over", is_cut_over(topic.state)},
+                   {"cut_over", is_cut_over(kafka::link_state_of(topic.state))},
                    {"partitions", topic.partition_count},
                    {"stopped", stopped_partitions(topic)},
                    {"lag_records", topic.lag_records},
@@ -58,7 +58,8 @@ json link_topic_json(const Row& row) {
 
 // An unknown lag sorts as the highest, because it may be.
 double link_topic_rank(std::string_view field, const ClusterLink::Topic& topic) {
-    if (is_cut_over(topic.state) || (field != "lag_records" && field != "lag_ms")) {
+    if (is_cut_over(kafka::link_state_of(topic.state)) ||
+        (field != "lag_records" && field != "lag_ms")) {
         return 0;
     }
     const std::int64_t lag = field == "lag_ms" ? topic.lag_ms : topic.lag_records;

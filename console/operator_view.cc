@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "console/json_path.h"
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 #include "lib/runtime/count_down.h"
 
 namespace millrace::console {
@@ -14,71 +14,71 @@ namespace {
 using nlohmann::json;
 
 // A number in a part of a status is unknown until the operator has written that part.
-std::int64_t count_if_reported(bool is_reported, const json& root, std::string_view path) {
-    return is_reported ? count_at(root, path) : kUnknown;
+std::int64_t count_if_reported(bool is_reported, const json& root, JsonKeys path) {
+    return is_reported ? number_at(root, path) : kUnknown;
 }
 
 void warn_if_unobserved(Call& call, const json& resource) {
-    if (count_at(resource, "status.observedGeneration") <
-        count_at(resource, "metadata.generation")) {
+    if (number_at(resource, {"status", "observedGeneration"}) <
+        number_at(resource, {"metadata", "generation"})) {
         call.warn(fmt::format("The status of {} does not reflect its latest spec yet.",
-                              text_at(resource, "metadata.name")));
+                              view_at(resource, {"metadata", "name"})));
     }
 }
 
 json conditions_of(const json& resource) {
     json list = json::array();
-    for (const json& one : value_at(resource, "status.conditions")) {
-        list.push_back(object({{"type", text_at(one, "type")},
-                               {"status", text_at(one, "status")},
-                               {"reason", text_at(one, "reason")},
-                               {"message", text_at(one, "message")},
-                               {"since", text_at(one, "lastTransitionTime")}}));
+    for (const json& one : value_at(resource, {"status", "conditions"})) {
+        list.push_back(object({{"type", view_at(one, {"type"})},
+                               {"status", view_at(one, {"status"})},
+                               {"reason", view_at(one, {"reason"})},
+                               {"message", view_at(one, {"message"})},
+                               {"since", view_at(one, {"lastTransitionTime"})}}));
     }
     return list;
 }
 
 json rollout_of(const json& resource) {
-    const json& roll = value_at(resource, "status.rollout");
-    return object({{"phase", text_at(roll, "phase")},
-                   {"reason", text_at(roll, "reason")},
-                   {"done", count_at(roll, "done")},
-                   {"total", count_at(roll, "total")},
-                   {"waiting_for", text_at(roll, "waitingFor")},
-                   {"last_progress", text_at(roll, "lastProgress")}});
+    const json& roll = value_at(resource, {"status", "rollout"});
+    return object({{"phase", view_at(roll, {"phase"})},
+                   {"reason", view_at(roll, {"reason"})},
+                   {"done", number_at(roll, {"done"})},
+                   {"total", number_at(roll, {"total"})},
+                   {"waiting_for", view_at(roll, {"waitingFor"})},
+                   {"last_progress", view_at(roll, {"lastProgress"})}});
 }
 
 json node_json(const Row& row) {
     const auto& node = row.as<json>();
     return object({{"name", row.name},
-                   {"role", text_at(node, "spec.role")},
-                   {"id", count_at(node, "spec.nodeId")},
-                   {"pool", text_at(node, "spec.pool")},
-                   {"phase", text_at(node, "status.phase")},
-                   {"rack", text_at(node, "status.rack")},
-                   {"version", text_at(node, "status.version")},
-                   {"restarts", count_if_reported(!text_at(node, "status.phase").empty(), node,
-                                                  "status.restarts")},
-                   {"last_restart_reason", text_at(node, "status.lastRestartReason")},
+                   {"role", view_at(node, {"spec", "role"})},
+                   {"id", number_at(node, {"spec", "nodeId"})},
+                   {"pool", view_at(node, {"spec", "pool"})},
+                   {"phase", view_at(node, {"status", "phase"})},
+                   {"rack", view_at(node, {"status", "rack"})},
+                   {"version", view_at(node, {"status", "version"})},
+                   {"restarts", count_if_reported(!view_at(node, {"status", "phase"}).empty(), node,
+                                                  {"status", "restarts"})},
+                   {"last_restart_reason", view_at(node, {"status", "lastRestartReason"})},
                    {"conditions", conditions_of(node)}});
 }
 
 json rebalance_json(const json& one) {
-    const json& proposal = value_at(one, "status.proposal");
-    const json& progress = value_at(one, "status.progress");
-    return object({{"name", text_at(one, "metadata.name")},
-                   {"mode", text_at(one, "spec.mode")},
-                   {"phase", text_at(one, "status.phase")},
-                   {"moves", text_at(progress, "moves")},
-                   {"bytes", count_if_reported(count_at(proposal, "revision") > 0 ||
-                                                   count_at(proposal, "bytes") > 0,
-                                               proposal, "bytes")},
-                   {"bytes_left",
-                    count_if_reported(!text_at(progress, "moves").empty(), progress, "bytesLeft")},
-                   {"seconds_left", value_at(progress, "secondsLeft")},
-                   {"before", text_at(proposal, "before")},
-                   {"after", text_at(proposal, "after")},
-                   {"blocked", text_at(proposal, "blocked")},
+    const json& proposal = value_at(one, {"status", "proposal"});
+    const json& progress = value_at(one, {"status", "progress"});
+    return object({{"name", view_at(one, {"metadata", "name"})},
+                   {"mode", view_at(one, {"spec", "mode"})},
+                   {"phase", view_at(one, {"status", "phase"})},
+                   {"moves", view_at(progress, {"moves"})},
+                   {"bytes", count_if_reported(number_at(proposal, {"revision"}) > 0 ||
+                                                   number_at(proposal, {"bytes"}) > 0,
+                                               proposal, {"bytes"})},
+                   {"bytes_left", count_if_reported(!view_at(progress, {"moves"}).empty(), progress,
+                                                    {"bytesLeft"})},
+                   {"seconds_left", value_at(progress, {"secondsLeft"})},
+                   {"before", view_at(proposal, {"before"})},
+                   {"after", view_at(proposal, {"after"})},
+                   {"blocked", view_at(proposal, {"blocked"})},
                    {"conditions", conditions_of(one)}});
 }
 
@@ -95,7 +95,7 @@ Trouble api_trouble(const Result<runtime::HttpResponse>& response, const json& b
             : status == 404                ? Trouble::not_found
                                            : Trouble::failed,
             fmt::format("The Kubernetes API answers with status {}. {}", status,
-                        text_at(body, "message"))};
+                        view_at(body, {"message"}))};
 }
 
 runtime::HttpClientOptions api_options(runtime::HttpClientOptions options) {
@@ -108,29 +108,29 @@ runtime::HttpClientOptions api_options(runtime::HttpClientOptions options) {
 }  // namespace
 
 void show_resources(Call& call, const json& resources) {
-    const json& cluster = value_at(resources, "cluster");
-    const json& ensemble = value_at(resources, "ensemble");
-    const std::string_view name = text_at(cluster, "metadata.name");
-    const std::string_view ensemble_name = text_at(cluster, "spec.ensembleRef.name");
+    const json& cluster = value_at(resources, {"cluster"});
+    const json& ensemble = value_at(resources, {"ensemble"});
+    const std::string_view name = view_at(cluster, {"metadata", "name"});
+    const std::string_view ensemble_name = view_at(cluster, {"spec", "ensembleRef", "name"});
     std::vector<Row> nodes;
-    for (const json& node : value_at(resources, "nodes.items")) {
+    for (const json& node : value_at(resources, {"nodes", "items"})) {
         // A cluster and an ensemble that do not belong together may have the same name.
-        const bool is_broker = text_at(node, "spec.role") == "broker";
-        if (text_at(node, "spec.clusterRef.name") == (is_broker ? name : ensemble_name)) {
-            const double rank =
-                static_cast<double>(count_at(node, "spec.nodeId")) + (is_broker ? 0 : INT32_MAX);
-            nodes.push_back({text_at(node, "metadata.name"), &node, -1, rank});
+        const bool is_broker = view_at(node, {"spec", "role"}) == "broker";
+        if (view_at(node, {"spec", "clusterRef", "name"}) == (is_broker ? name : ensemble_name)) {
+            const double rank = static_cast<double>(number_at(node, {"spec", "nodeId"})) +
+                                (is_broker ? 0 : INT32_MAX);
+            nodes.push_back({view_at(node, {"metadata", "name"}), &node, -1, rank});
         }
     }
     json rebalances = json::array();
-    for (const json& one : value_at(resources, "rebalances.items")) {
-        if (text_at(one, "spec.clusterRef.name") == name) {
+    for (const json& one : value_at(resources, {"rebalances", "items"})) {
+        if (view_at(one, {"spec", "clusterRef", "name"}) == name) {
             rebalances.push_back(rebalance_json(one));
         }
     }
     warn_if_unobserved(call, cluster);
     warn_if_unobserved(call, ensemble);
-    call.answer({{"namespace", text_at(cluster, "metadata.namespace")},
+    call.answer({{"namespace", view_at(cluster, {"metadata", "namespace"})},
                  {"name", name},
                  {"conditions", conditions_of(cluster)},
                  {"rollout", rollout_of(cluster)},
@@ -139,23 +139,23 @@ void show_resources(Call& call, const json& resources) {
                                                            {"conditions", conditions_of(ensemble)},
                                                            {"rollout", rollout_of(ensemble)}})},
                  {"nodes", call.page(std::move(nodes), node_json)},
-                 {"knows_nodes", !value_at(resources, "nodes").is_null()},
+                 {"knows_nodes", !value_at(resources, {"nodes"}).is_null()},
                  {"rebalances", rebalances},
-                 {"knows_rebalances", !value_at(resources, "rebalances").is_null()}});
+                 {"knows_rebalances", !value_at(resources, {"rebalances"}).is_null()}});
 }
 
 std::string managed_topic_warning(const json& resources, const OperatorOptions& cluster,
                                   std::string_view topic) {
-    for (const json& one : value_at(resources, "items")) {
-        const auto text_or = [&one](std::string_view path, std::string_view otherwise) {
-            return text_at(one, path).empty() ? otherwise : text_at(one, path);
+    for (const json& one : value_at(resources, {"items"})) {
+        const auto text_or = [&one](JsonKeys path, std::string_view otherwise) {
+            return view_at(one, path).empty() ? otherwise : view_at(one, path);
         };
-        const std::string_view name = text_at(one, "metadata.name");
-        const std::string_view home = text_at(one, "metadata.namespace");
-        if (text_or("spec.topicName", name) == topic &&
-            text_at(one, "spec.clusterRef.name") == cluster.cluster &&
-            text_or("spec.clusterRef.namespace", home) == cluster.namespace_name &&
-            text_or("spec.managementPolicy", "Managed") == "Managed") {
+        const std::string_view name = view_at(one, {"metadata", "name"});
+        const std::string_view home = view_at(one, {"metadata", "namespace"});
+        if (text_or({"spec", "topicName"}, name) == topic &&
+            view_at(one, {"spec", "clusterRef", "name"}) == cluster.cluster &&
+            text_or({"spec", "clusterRef", "namespace"}, home) == cluster.namespace_name &&
+            text_or({"spec", "managementPolicy"}, "Managed") == "Managed") {
             return fmt::format(
                 "The KafkaTopic {}/{} manages this topic, so the operator will create it again, empty. Delete that resource first. If the topic then stays, delete it here.",
                 home, name);
@@ -190,7 +190,7 @@ void OperatorView::show_operator(const CallPtr& call) {
             if (trouble) {
                 return call->fail(trouble);
             }
-            const std::string ensemble(text_at(cluster, "spec.ensembleRef.name"));
+            const std::string ensemble(view_at(cluster, {"spec", "ensembleRef", "name"}));
             const auto resources = std::make_shared<json>();
             (*resources)["cluster"] = std::move(cluster);
             runtime::CountDown open;
@@ -225,20 +225,21 @@ void OperatorView::show_rebalance(const CallPtr& call) {
     }
     get("rebalances/" + name, "",
         [this, call, missing](const json& rebalance, const Trouble& trouble) {
-            if (trouble || text_at(rebalance, "spec.clusterRef.name") != x_options.cluster) {
+            if (trouble ||
+                view_at(rebalance, {"spec", "clusterRef", "name"}) != x_options.cluster) {
                 return call->fail(trouble && trouble.kind != Trouble::not_found ? trouble
                                                                                 : missing);
             }
             std::vector<Row> rows;
-            for (const json& move : value_at(rebalance, "status.proposal.moves")) {
-                rows.push_back({text_at(move, "topic"), &move});
+            for (const json& move : value_at(rebalance, {"status", "proposal", "moves"})) {
+                rows.push_back({view_at(move, {"topic"}), &move});
             }
             call->answer({{"moves", call->page(std::move(rows), [](const Row& row) {
                                const auto& move = row.as<json>();
                                return object({{"topic", row.name},
-                                              {"partition", count_at(move, "partition")},
-                                              {"from", value_at(move, "from")},
-                                              {"to", value_at(move, "to")}});
+                                              {"partition", number_at(move, {"partition"})},
+                                              {"from", value_at(move, {"from"})},
+                                              {"to", value_at(move, {"to"})}});
                            })}});
         });
 }

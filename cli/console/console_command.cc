@@ -224,7 +224,7 @@ Status serve_console(const Options& options, console::Options settings, std::uin
     settings.access.hosts.push_back(shown);
     runtime::Network& plain = runner.network();
     const auto server = console::make_console(
-        runner.loop(), {tls ? *tls : plain, plain, security ? security->network() : plain},
+        runner.loop(), {tls ? *tls : plain, plain, security ? security->network() : plain, plain},
         std::move(settings));
     const auto local = TRY(listen_for_browsers(*server, {host, port}, "--port"));
     print_flushed("Console: {}://{}/{}\n", tls ? "https" : "http", host_and_port(shown, local.port),

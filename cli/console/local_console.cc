@@ -70,8 +70,8 @@ Result<std::string> LocalConsole::listen(EventRunner& runner, const Plan& plan,
     }
     enable_console_log();
     runtime::Network& network = runner.network();
-    x_server =
-        console::make_console(runner.loop(), {network, network, network}, std::move(options));
+    x_server = console::make_console(runner.loop(), {network, network, network, network},
+                                     std::move(options));
     const auto local = TRY(
         listen_for_browsers(*x_server, {std::string(kConsoleHost), plan.port}, "--console-port"));
     return fmt::format("http://{}/#token={}", local.to_string(), token);

@@ -17,6 +17,7 @@
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "cli/zk/connection/zoo_settings.h"
+#include "lib/base/backoff.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/posix/posix_error.h"
 #include "lib/runtime/posix/posix_file_system.h"
@@ -175,8 +176,9 @@ void run_beside(const ContainerPlan& plan, const std::string& bin_directory) {
     if (plan.announced) {
         announce_start(runner, *plan.announced);
     }
-    for (Duration pause = 2s; !left.empty() && pause <= 16s; pause *= 2) {
-        runner.run_until([] { return false; }, pause);
+    Backoff backoff(2s, 16s);
+    for (int retries = 4; !left.empty() && retries > 0; --retries) {
+        runner.run_until([] { return false; }, backoff.failed());
         run_left();
     }
     ::_exit(left.empty() ? exit_ok : exit_failed);

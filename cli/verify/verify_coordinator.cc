@@ -79,10 +79,7 @@ Status CoordinatorCheck::run() {
             const Errc code = checked.error().code;
             const std::string& message = checked.error().message;
             if (code == Errc::malformed || code == Errc::unsupported) {
-                // The advice at the end of the message is meant for a log that the server needs.
-                const std::size_t end = is_needed ? message.size() : message.rfind(". Restore ");
-                x_report.add(Severity::damage, message.substr(0, end),
-                             is_needed ? kReplaceData : kMoveFileAway);
+                x_report.add(Severity::damage, message, is_needed ? kReplaceData : kMoveFileAway);
             } else {
                 x_report.add_unreadable(checked.error());
             }
@@ -135,7 +132,15 @@ void CoordinatorCheck::report_damaged_snapshots() {
 Status CoordinatorCheck::check_log(const storage::LogFile& log, bool is_needed,
                                    std::uint64_t& checked_bytes) {
     storage::TxnLogReader reader = TRY(storage::TxnLogReader::open(x_files, log.path));
-    while (const std::optional<coordinator::tree::TxnEntry> entry = TRY(reader.next())) {
+    const auto next = [&] {
+        auto read = reader.next();
+        // The reader's advice is meant for a log that the server needs.
+        if (!read && !is_needed && !reader.damage().empty()) {
+            read.error().message = reader.damage();
+        }
+        return read;
+    };
+    while (const std::optional<coordinator::tree::TxnEntry> entry = TRY(next())) {
         check_order(reader, entry->header.zxid);
         for (DamagedSnapshot& snapshot : x_damaged_snapshots) {
             snapshot.is_logged |= snapshot.zxid == entry->header.zxid;

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "console/records/json_object.h"
 #include "lib/base/base64.h"
+#include "lib/base/json_writer.h"
 #include "lib/kafka/group_records.h"
 #include "lib/kafka/message_codec.h"
 #include "lib/kafka/share.h"
@@ -22,46 +22,46 @@ template <class Entry>
 std::vector<std::string> topic_list(const std::vector<Entry>& entries) {
     std::vector<std::string> list;
     for (const Entry& entry : entries) {
-        JsonObject out;
+        ObjectText out;
         if constexpr (requires { entry.topic; }) {
-            out.text("topic", entry.topic);
+            out.shown("topic", entry.topic);
         } else {
-            out.text("topicId", entry.topic_id.to_string());
+            out.shown("topicId", entry.topic_id.to_string());
         }
         if constexpr (requires { entry.topic_name; }) {
-            out.text("topic", entry.topic_name);
+            out.shown("topic", entry.topic_name);
         }
         if constexpr (requires { entry.partitions; }) {
             out.numbers("partitions", entry.partitions);
         } else if constexpr (requires { entry.partition_ids; }) {
             out.numbers("partitions", entry.partition_ids);
         }
-        list.push_back(out.finish());
+        list.push_back(out.close());
     }
     return list;
 }
 
-Status write_offset(BytesView bytes, JsonObject& out) {
+Status write_offset(BytesView bytes, ObjectText& out) {
     const auto value = TRY(kafka::decode_versioned<kafka::OffsetCommitValue>(bytes));
     out.number("offset", value.offset)
         .number("leaderEpoch", value.leader_epoch)
-        .text("metadata", value.metadata)
+        .shown("metadata", value.metadata)
         .number("commitTimestamp", value.commit_timestamp);
     if (value.expire_timestamp >= 0) {
         out.number("expireTimestamp", value.expire_timestamp);
     }
     if (!value.topic_id.is_zero()) {
-        out.text("topicId", value.topic_id.to_string());
+        out.shown("topicId", value.topic_id.to_string());
     }
     return {};
 }
 
 std::string classic_member(const kafka::GroupMetadataValue::Member& member, bool is_consumer) {
-    JsonObject out;
-    out.text("memberId", member.member_id)
-        .text("groupInstanceId", member.group_instance_id)
-        .text("clientId", member.client_id)
-        .text("clientHost", member.client_host)
+    ObjectText out;
+    out.shown("memberId", member.member_id)
+        .shown("groupInstanceId", member.group_instance_id)
+        .shown("clientId", member.client_id)
+        .shown("clientHost", member.client_host)
         .number("rebalanceTimeout", member.rebalance_timeout)
         .number("sessionTimeout", member.session_timeout);
     const auto wanted =
@@ -69,68 +69,68 @@ std::string classic_member(const kafka::GroupMetadataValue::Member& member, bool
     const auto given =
         kafka::decode_newest_known<kafka::ConsumerProtocolAssignment>(member.assignment);
     if (is_consumer && wanted && given) {
-        out.texts("subscription", wanted->topics)
-            .raw_list("assignment", topic_list(given->assigned_partitions));
+        out.shown_list("subscription", wanted->topics)
+            .json_list("assignment", topic_list(given->assigned_partitions));
     } else {
-        out.text("subscription", to_base64(as_text(member.subscription)))
-            .text("assignment", to_base64(as_text(member.assignment)));
+        out.shown("subscription", to_base64(as_text(member.subscription)))
+            .shown("assignment", to_base64(as_text(member.assignment)));
     }
-    return out.finish();
+    return out.close();
 }
 
-Status write_classic_group(BytesView bytes, JsonObject& out) {
+Status write_classic_group(BytesView bytes, ObjectText& out) {
     const auto value = TRY(kafka::decode_versioned<kafka::GroupMetadataValue>(bytes));
     std::vector<std::string> members;
     members.reserve(value.members.size());
     for (const auto& member : value.members) {
         members.push_back(classic_member(member, value.protocol_type == "consumer"));
     }
-    out.text("protocolType", value.protocol_type)
+    out.shown("protocolType", value.protocol_type)
         .number("generation", value.generation)
-        .text("protocol", value.protocol)
-        .text("leader", value.leader)
+        .shown("protocol", value.protocol)
+        .shown("leader", value.leader)
         .number("currentStateTimestamp", value.current_state_timestamp)
-        .raw_list("members", members);
+        .json_list("members", members);
     return {};
 }
 
 template <class Value>
-Status write_group_epoch(BytesView bytes, JsonObject& out) {
+Status write_group_epoch(BytesView bytes, ObjectText& out) {
     const auto value = TRY(kafka::decode_versioned<Value>(bytes));
     out.number("epoch", value.epoch).number("metadataHash", value.metadata_hash);
     return {};
 }
 
 // This value has no generated decoder, because of the form of its tagged field.
-Status write_consumer_member(BytesView bytes, JsonObject& out) {
+Status write_consumer_member(BytesView bytes, ObjectText& out) {
     constexpr std::string_view kName = "ConsumerGroupMemberMetadataValue";
     wire::Reader in(bytes);
     if (const std::int16_t version = in.int16(); version != 0) {
         return kafka::version_outside(kName, 0, 0, version);
     }
     for (const char* const name : {"instanceId", "rackId", "clientId", "clientHost"}) {
-        out.text(name, kafka::read_optional_string(in, true, true));
+        out.shown(name, kafka::read_optional_string(in, true, true));
     }
     std::vector<std::string> topics;
     kafka::read_array(in, true, topics, 1,
                       [&in](std::string& name) { name = kafka::read_string(in, true); });
-    out.texts("subscribedTopicNames", topics);
-    out.text("subscribedTopicRegex", kafka::read_optional_string(in, true, true));
+    out.shown_list("subscribedTopicNames", topics);
+    out.shown("subscribedTopicRegex", kafka::read_optional_string(in, true, true));
     out.number("rebalanceTimeoutMs", in.int32());
-    out.text("serverAssignor", kafka::read_optional_string(in, true, true));
+    out.shown("serverAssignor", kafka::read_optional_string(in, true, true));
     return in.ok() ? Status() : kafka::malformed_message(kName, 0, in);
 }
 
-Status write_share_member(BytesView bytes, JsonObject& out) {
+Status write_share_member(BytesView bytes, ObjectText& out) {
     const auto value = TRY(kafka::decode_versioned<kafka::ShareGroupMemberMetadataValue>(bytes));
-    out.text("rackId", value.rack_id)
-        .text("clientId", value.client_id)
-        .text("clientHost", value.client_host)
-        .texts("subscribedTopicNames", value.subscribed_topic_names);
+    out.shown("rackId", value.rack_id)
+        .shown("clientId", value.client_id)
+        .shown("clientHost", value.client_host)
+        .shown_list("subscribedTopicNames", value.subscribed_topic_names);
     return {};
 }
 
-Status write_target_epoch(BytesView bytes, JsonObject& out) {
+Status write_target_epoch(BytesView bytes, ObjectText& out) {
     const auto value =
         TRY(kafka::decode_versioned<kafka::ConsumerGroupTargetAssignmentMetadataValue>(bytes));
     out.number("assignmentEpoch", value.assignment_epoch)
@@ -138,59 +138,59 @@ Status write_target_epoch(BytesView bytes, JsonObject& out) {
     return {};
 }
 
-Status write_target(BytesView bytes, JsonObject& out) {
+Status write_target(BytesView bytes, ObjectText& out) {
     const auto value =
         TRY(kafka::decode_versioned<kafka::ConsumerGroupTargetAssignmentMemberValue>(bytes));
-    out.raw_list("topicPartitions", topic_list(value.topic_partitions));
+    out.json_list("topicPartitions", topic_list(value.topic_partitions));
     return {};
 }
 
 template <class Value>
-Status write_assignment(BytesView bytes, JsonObject& out) {
+Status write_assignment(BytesView bytes, ObjectText& out) {
     const auto value = TRY(kafka::decode_versioned<Value>(bytes));
     out.number("memberEpoch", value.member_epoch)
         .number("previousMemberEpoch", value.previous_member_epoch)
         .number("state", value.state)
-        .raw_list("assignedPartitions", topic_list(value.assigned_partitions));
+        .json_list("assignedPartitions", topic_list(value.assigned_partitions));
     if constexpr (requires { value.partitions_pending_revocation; }) {
-        out.raw_list("partitionsPendingRevocation",
-                     topic_list(value.partitions_pending_revocation));
+        out.json_list("partitionsPendingRevocation",
+                      topic_list(value.partitions_pending_revocation));
     }
     return {};
 }
 
-Status write_share_topics(BytesView bytes, JsonObject& out) {
+Status write_share_topics(BytesView bytes, ObjectText& out) {
     const auto value =
         TRY(kafka::decode_versioned<kafka::ShareGroupStatePartitionMetadataValue>(bytes));
-    out.raw_list("initializingTopics", topic_list(value.initializing_topics))
-        .raw_list("initializedTopics", topic_list(value.initialized_topics))
-        .raw_list("deletingTopics", topic_list(value.deleting_topics));
+    out.json_list("initializingTopics", topic_list(value.initializing_topics))
+        .json_list("initializedTopics", topic_list(value.initialized_topics))
+        .json_list("deletingTopics", topic_list(value.deleting_topics));
     return {};
 }
 
-Status write_matched_topics(BytesView bytes, JsonObject& out) {
+Status write_matched_topics(BytesView bytes, ObjectText& out) {
     const auto value =
         TRY(kafka::decode_versioned<kafka::ConsumerGroupRegularExpressionValue>(bytes));
-    out.texts("topics", value.topics)
+    out.shown_list("topics", value.topics)
         .number("version", value.version)
         .number("timestamp", value.timestamp);
     return {};
 }
 
-Status write_transaction(BytesView bytes, JsonObject& out) {
+Status write_transaction(BytesView bytes, ObjectText& out) {
     constexpr std::array kStates{"Empty",        "Ongoing",          "PrepareCommit",
                                  "PrepareAbort", "CompleteCommit",   "CompleteAbort",
                                  "Dead",         "PrepareEpochFence"};
     const auto value = TRY(kafka::decode_versioned<kafka::TransactionLogValue>(bytes));
     const auto state = static_cast<std::uint8_t>(value.transaction_status);
-    out.text("state", state < kStates.size() ? kStates[state] : "Unknown")
+    out.shown("state", state < kStates.size() ? kStates[state] : "Unknown")
         .number("producerId", value.producer_id)
         .number("producerEpoch", value.producer_epoch)
         .number("timeoutMs", value.transaction_timeout_ms)
         .number("startTimestamp", value.transaction_start_timestamp_ms)
         .number("lastUpdateTimestamp", value.transaction_last_update_timestamp_ms);
     if (value.transaction_partitions) {
-        out.raw_list("topics", topic_list(*value.transaction_partitions));
+        out.json_list("topics", topic_list(*value.transaction_partitions));
     }
     return {};
 }
@@ -198,7 +198,7 @@ Status write_transaction(BytesView bytes, JsonObject& out) {
 struct InternalKind {
     std::int16_t number;
     const char* name;
-    Status (*write_value)(BytesView, JsonObject&);  // null if the value is not decoded
+    Status (*write_value)(BytesView, ObjectText&);  // null if the value is not decoded
     const char* second_key = nullptr;               // the field of the key after the group
 };
 
@@ -244,11 +244,11 @@ bool has_internal_records(std::string_view topic) {
 Result<std::string> internal_key_json(std::string_view topic, BytesView key) {
     const InternalKind kind = TRY(internal_kind(topic, key));
     wire::Reader in(key.subspan(sizeof kind.number));
-    JsonObject out;
-    out.text(topic == kafka::kGroupTopic ? "group" : "transactionalId",
-             kafka::read_string(in, false));
+    ObjectText out;
+    out.shown(topic == kafka::kGroupTopic ? "group" : "transactionalId",
+              kafka::read_string(in, false));
     if (kind.second_key != nullptr) {
-        out.text(kind.second_key, kafka::read_string(in, false));
+        out.shown(kind.second_key, kafka::read_string(in, false));
     }
     if (kind.write_value == write_offset) {
         out.number("partition", in.int32());
@@ -256,7 +256,7 @@ Result<std::string> internal_key_json(std::string_view topic, BytesView key) {
     if (!in.ok()) {
         return fail(Errc::malformed, "the key ends early");
     }
-    return out.text("type", kind.name).finish();
+    return out.shown("type", kind.name).close();
 }
 
 Result<std::string> internal_value_json(std::string_view topic, BytesView key, BytesView value) {
@@ -264,9 +264,9 @@ Result<std::string> internal_value_json(std::string_view topic, BytesView key, B
     if (kind.write_value == nullptr) {
         return fail(Errc::unsupported, fmt::format("values of {} are not known", kind.name));
     }
-    JsonObject out;
+    ObjectText out;
     TRY(kind.write_value(value, out));
-    return out.finish();
+    return out.close();
 }
 
 }  // namespace millrace::console

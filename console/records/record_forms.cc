@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "console/call.h"
-#include "console/records/json_object.h"
 #include "lib/base/base64.h"
+#include "lib/base/json_writer.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
 
@@ -54,25 +54,25 @@ std::string exported_part(std::optional<BytesView> bytes, const Meaning& meaning
     if (!bytes) {
         return "null";
     }
-    JsonObject out;
+    ObjectText out;
     const std::string_view data = as_text(*bytes);
-    is_plain_text(data) ? out.text("text", data) : out.text("base64", to_base64(data));
+    is_plain_text(data) ? out.shown("text", data) : out.shown("base64", to_base64(data));
     for (const auto& [name, text] : labels_of(meaning)) {
-        out.text(name, text);
+        out.shown(name, text);
     }
     if (!meaning.json.empty()) {
-        out.raw("decoded", meaning.json);
+        out.json("decoded", meaning.json);
     }
-    return out.finish();
+    return out.close();
 }
 
 std::string exported_headers(const kafka::Record& record) {
     std::string list = "[";
     for (const auto& [key, value] : record.headers) {
-        JsonObject out;
-        is_plain_text(key) ? out.text("key", key) : out.text("key_base64", to_base64(key));
+        ObjectText out;
+        is_plain_text(key) ? out.shown("key", key) : out.shown("key_base64", to_base64(key));
         list.append(list.size() > 1 ? "," : "")
-            .append(out.raw("value", exported_part(value)).finish());
+            .append(out.json("value", exported_part(value)).close());
     }
     return list + ']';
 }
@@ -116,18 +116,18 @@ json record_json(const ShownRecord& shown, bool is_alone, bool as_hex) {
 
 std::string json_line(const ShownRecord& shown) {
     const kafka::Record& record = shown.record;
-    JsonObject out;
-    out.text("topic", shown.topic)
+    ObjectText out;
+    out.shown("topic", shown.topic)
         .number("partition", shown.partition)
         .number("offset", record.offset)
         .number("timestamp", record.timestamp);
     if (shown.transaction != nullptr) {
-        out.text("transaction", shown.transaction);
+        out.shown("transaction", shown.transaction);
     }
-    out.raw("key", exported_part(record.key, shown.meaning.key))
-        .raw("value", exported_part(record.value, shown.meaning.value))
-        .raw("headers", exported_headers(record));
-    return out.finish() + '\n';
+    out.json("key", exported_part(record.key, shown.meaning.key))
+        .json("value", exported_part(record.value, shown.meaning.value))
+        .json("headers", exported_headers(record));
+    return out.close() + '\n';
 }
 
 std::string inert_cell(std::string_view text) {

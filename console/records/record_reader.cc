@@ -207,11 +207,11 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
     std::size_t x_open = 0;
 };
 
-RecordReader::RecordReader(runtime::Loop& loop, KafkaClient& link,
+RecordReader::RecordReader(runtime::Loop& loop, runtime::Network& network, KafkaClient& link,
                            const std::optional<registry::ClientSettings>& registry)
     : x_loop(loop), x_link(link) {
     if (registry) {
-        x_schemas.emplace(loop, *registry);
+        x_schemas.emplace(loop, network, *registry);
     }
 }
 

@@ -14,7 +14,7 @@ class RecordReader {
  public:
     static constexpr long kScansMax = 8;
 
-    RecordReader(runtime::Loop& loop, KafkaClient& link,
+    RecordReader(runtime::Loop& loop, runtime::Network& network, KafkaClient& link,
                  const std::optional<registry::ClientSettings>& registry);
 
     // Answers with a page of records, or with the one that the parameter `offset` names.

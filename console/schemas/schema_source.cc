@@ -11,9 +11,10 @@ Result<registry::RecordSchema> overdue_schema() {
 
 }  // namespace
 
-SchemaSource::SchemaSource(runtime::Loop& loop, registry::ClientSettings settings)
+SchemaSource::SchemaSource(runtime::Loop& loop, runtime::Network& network,
+                           registry::ClientSettings settings)
     : x_loop(loop),
-      x_client(registry::make_registry_client(loop, std::move(settings))),
+      x_client(registry::make_registry_client(loop, network, std::move(settings))),
       x_cache(registry::make_schema_cache(loop, *x_client)) {}
 
 std::optional<Result<registry::RecordSchema>> SchemaSource::find(

@@ -15,7 +15,7 @@ class SchemaSource {
  public:
     static constexpr Duration kPatience = 2s;
 
-    SchemaSource(runtime::Loop& loop, registry::ClientSettings settings);
+    SchemaSource(runtime::Loop& loop, runtime::Network& network, registry::ClientSettings settings);
 
     // Returns nothing if `load` must be called. A schema whose request is overdue is an error.
     std::optional<Result<registry::RecordSchema>> find(const registry::SchemaQuery& query);

@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "console/json_path.h"
 #include "console/wording.h"
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 #include "lib/base/text.h"
 #include "lib/runtime/count_down.h"
 
@@ -39,28 +39,28 @@ std::string subject_path(std::string_view subject) {
 
 // The following functions give the page the shapes that it expects, whatever the registry sends.
 json version_summary(const json& answer) {
-    const std::string_view type = text_at(answer, "schemaType");
-    return object({{"version", count_at(answer, "version")},
-                   {"id", count_at(answer, "id")},
+    const std::string_view type = view_at(answer, {"schemaType"});
+    return object({{"version", number_at(answer, {"version"})},
+                   {"id", number_at(answer, {"id"})},
                    {"type", type.empty() ? "AVRO" : type}});
 }
 
 json version_list(const json& answer) {
     json list = json::array();
     for (const json& one : answer) {
-        list.push_back(object({{"name", text_at(one, "name")},
-                               {"subject", text_at(one, "subject")},
-                               {"version", count_at(one, "version")}}));
+        list.push_back(object({{"name", view_at(one, {"name"})},
+                               {"subject", view_at(one, {"subject"})},
+                               {"version", number_at(one, {"version"})}}));
     }
     return list;
 }
 
 json whole_version(const json& answer) {
     json version = version_summary(answer);
-    version["text"] = std::string(text_at(answer, "schema"));
-    version["references"] = version_list(value_at(answer, "references"));
+    version["text"] = text_at(answer, {"schema"});
+    version["references"] = version_list(value_at(answer, {"references"}));
     for (const char* const name : {"metadata", "ruleSet"}) {
-        const json& part = value_at(answer, name);
+        const json& part = value_at(answer, {name});
         version[name] = part.is_object() ? part.dump() : "";
     }
     return version;
@@ -85,11 +85,11 @@ json number_list(const json& answer) {
 }
 
 json level_name(const json& answer) {
-    return std::string(text_at(answer, "compatibilityLevel"));
+    return text_at(answer, {"compatibilityLevel"});
 }
 
 json mode_name(const json& answer) {
-    return std::string(text_at(answer, "mode"));
+    return text_at(answer, {"mode"});
 }
 
 }  // namespace
@@ -113,8 +113,9 @@ struct Subjects::Inquiry {
     }
 };
 
-Subjects::Subjects(runtime::Loop& loop, registry::ClientSettings settings)
-    : x_loop(loop), x_client(registry::make_registry_client(loop, std::move(settings))) {}
+Subjects::Subjects(runtime::Loop& loop, runtime::Network& network,
+                   registry::ClientSettings settings)
+    : x_loop(loop), x_client(registry::make_registry_client(loop, network, std::move(settings))) {}
 
 void Subjects::begin(const CallPtr& call, std::string target,
                      const std::function<void(const InquiryPtr&, const json&)>& then) {
@@ -134,7 +135,7 @@ void Subjects::begin(const CallPtr& call, std::string target,
             return inquiry->call->fail(registry_trouble(body.error()));
         }
         const json answer = json_or_null(*body);
-        if (!answer.is_array() && !value_at(answer, "schema").is_string()) {
+        if (!answer.is_array() && !value_at(answer, {"schema"}).is_string()) {
             return inquiry->call->fail(
                 Trouble::failed,
                 fmt::format("The answer of {} is not that of a schema registry. Check --registry.",

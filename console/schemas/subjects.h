@@ -23,7 +23,7 @@ class Subjects {
     // Each row of the list takes a request.
     static constexpr std::size_t kRowsMax = 25;
 
-    Subjects(runtime::Loop& loop, registry::ClientSettings settings);
+    Subjects(runtime::Loop& loop, runtime::Network& network, registry::ClientSettings settings);
 
     std::string urls() const { return x_client->settings().shown_urls(); }
     // The parameter `topic` chooses the subjects of one topic.

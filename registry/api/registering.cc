@@ -333,7 +333,7 @@ Outcome register_schema(const Question& question, const std::string& subject) {
     const Call& call = question.call;
     OR_REFUSE(question.rights.require(Operation::write, subject));
     Offer offer = OR_REFUSE(offer_of(question, subject, false));
-    const bool is_import = mode_of(question.state, subject) == "IMPORT";
+    const bool is_import = mode_of(question.state, subject) == SubjectMode::importing;
     if (call.id) {
         std::erase_if(offer.versions, [&](const Version* one) {
             return one->id != call.id || (call.version > 0 && one->number != call.version);

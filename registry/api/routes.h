@@ -50,7 +50,16 @@ Outcome delete_setting(const Question& question, KeyType type);
 // A member of the configuration that is in force. It is empty if there is none.
 std::string config_text(const State& state, std::string_view subject, std::string_view member);
 std::string level_of(const Question& question, std::string_view subject);
-std::string mode_of(const State& state, std::string_view subject);
+enum class SubjectMode : std::uint8_t {
+    read_write,
+    read_only,
+    read_only_override,
+    importing,
+    unknown
+};
+SubjectMode mode_of(const State& state, std::string_view subject);
+// The mode as it is stored, also one that only another registry knows.
+std::string mode_name_of(const State& state, std::string_view subject);
 Verdict check_writable(const State& state, std::string_view subject);
 // Refuses a configuration that another registry has stored, and that this one would not enforce.
 Verdict check_enforceable(const State& state, std::string_view subject);

@@ -6,6 +6,7 @@
 #include <array>
 #include <span>
 
+#include "lib/base/enum_names.h"
 #include "lib/base/text.h"
 #include "registry/api/routes.h"
 #include "registry/state/subject.h"
@@ -17,6 +18,7 @@ constexpr auto kLevels =
     std::to_array<std::string_view>({"NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD",
                                      "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"});
 constexpr auto kPolicies = std::to_array<std::string_view>({"STRICT", "LENIENT"});
+// In the order of SubjectMode.
 constexpr auto kModes =
     std::to_array<std::string_view>({"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"});
 constexpr auto kUnenforced = std::to_array<std::string_view>(
@@ -66,7 +68,7 @@ Record setting_record(KeyType type, const std::string& subject, std::string_view
 std::string setting_json(const Question& question, KeyType type, const std::string& subject) {
     const State& state = question.state;
     if (type == KeyType::mode) {
-        return ObjectText().text("mode", mode_of(state, subject)).close();
+        return ObjectText().text("mode", mode_name_of(state, subject)).close();
     }
     ObjectText object;
     const OrderedJson* const config = state.inherited(type, subject);
@@ -113,19 +115,26 @@ Result<std::string> checked_level(std::string_view name) {
     return level;
 }
 
-std::string mode_of(const State& state, std::string_view subject) {
+SubjectMode mode_of(const State& state, std::string_view subject) {
+    return enum_named<SubjectMode>(kModes, mode_name_of(state, subject));
+}
+
+std::string mode_name_of(const State& state, std::string_view subject) {
     const auto in_force = [&state](std::string_view of) {
         const OrderedJson* const value = state.inherited(KeyType::mode, of, "mode");
         return value == nullptr ? "READWRITE" : value->find("mode")->text;
     };
     const std::string global = in_force("");
-    return global == "READONLY_OVERRIDE" ? global : in_force(subject);
+    return enum_named<SubjectMode>(kModes, global) == SubjectMode::read_only_override
+               ? global
+               : in_force(subject);
 }
 
 Verdict check_writable(const State& state, std::string_view subject) {
-    if (const std::string mode = mode_of(state, subject); mode != "READWRITE" && mode != "IMPORT") {
-        return refuse(Code::not_permitted,
-                      fmt::format("Subject '{}' is in the mode {}", subject, mode));
+    if (const SubjectMode mode = mode_of(state, subject);
+        mode != SubjectMode::read_write && mode != SubjectMode::importing) {
+        return refuse(Code::not_permitted, fmt::format("Subject '{}' is in the mode {}", subject,
+                                                       mode_name_of(state, subject)));
     }
     return {};
 }
@@ -202,7 +211,7 @@ Outcome set_mode(const Question& question) {
         return refuse(Code::bad_mode, "The body has no mode");
     }
     if (mode == json_string("IMPORT") && !call.flag("force") &&
-        mode_of(question.state, call.subject) != "IMPORT" &&
+        mode_of(question.state, call.subject) != SubjectMode::importing &&
         has_live_subject(question.state, call.subject)) {
         return refuse(Code::not_permitted,
                       "Cannot import since found existing subjects; force=true allows it");

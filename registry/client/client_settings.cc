@@ -11,6 +11,7 @@
 #include "lib/kafka/client/ssl_properties.h"
 #include "lib/runtime/network.h"
 #include "lib/sasl/jaas.h"
+#include "lib/tls/https.h"
 #include "lib/tls/key_store.h"
 #include "lib/tls/trust_store.h"
 
@@ -117,22 +118,24 @@ Status read_bearer(const FindSetting& find, runtime::HttpHeaders& headers) {
 }
 
 Status read_tls(const FindSetting& find, runtime::FileSystem& files,
-                runtime::HttpClientOptions& http) {
+                runtime::UrlClientOptions& http) {
     const auto find_prefixed = [&find](std::string_view name) {
         const std::string key = fmt::format("{}{}", kSettingPrefix, name);
         return is_client_setting(key) ? find(key) : std::nullopt;
     };
     const tls::Settings given = TRY(kafka::read_ssl_properties(find_prefixed));
+    tls::Settings texts;
     if (!given.trust_store.empty()) {
-        http.stores.trusted = TRY(tls::read_trusted_as_pem(files, given.trust_store));
+        texts.trust_store.text = TRY(tls::read_trusted_as_pem(files, given.trust_store));
         // The system's authorities sign for anybody, so with them the name is always checked.
-        http.verify_server = given.verify_server_name;
+        texts.verify_server_name = given.verify_server_name;
     }
     if (!given.key_store.empty()) {
         const tls::PemKey key =
             TRY(tls::read_key_as_pem(files, given.key_store, given.key_password));
-        http.stores.key_store = key.key + key.chain;
+        texts.key_store.text = key.key + key.chain;
     }
+    http.tls = tls::https_layer(std::move(texts));
     return {};
 }
 
@@ -180,8 +183,8 @@ Result<std::optional<ClientSettings>> read_client_settings(const FindSetting& fi
     if (has_tls) {
         TRY(with_context("schema.registry.ssl", read_tls(find, files, settings.http)));
     }
-    settings.http.connect_timeout = TRY(read_timeout(find, "http.connect.timeout.ms", 5s));
-    settings.http.read_timeout = TRY(read_timeout(find, "http.read.timeout.ms", 10s));
+    settings.http.pool.connect_timeout = TRY(read_timeout(find, "http.connect.timeout.ms", 5s));
+    settings.http.silence_max = TRY(read_timeout(find, "http.read.timeout.ms", 10s));
     settings.retry_wait = TRY(read_timeout(find, "retries.wait.ms", 1s));
     const auto retries = parse_integer<std::uint16_t>("0" + setting(find, "max.retries"));
     if (!retries) {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/http/http_client.h"
+#include "lib/http/url_client.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::registry {
@@ -20,7 +20,7 @@ struct RegistryAddress {
 
 struct ClientSettings {
     std::vector<RegistryAddress> addresses;  // at least one
-    runtime::HttpClientOptions http;         // without base_url
+    runtime::UrlClientOptions http;          // without base_url
     runtime::HttpHeaders headers;            // these hold the credentials
     std::size_t retries = 0;  // further rounds through all URLs, unless the last one timed out
     Duration retry_wait = 1s;

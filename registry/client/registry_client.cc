@@ -24,7 +24,8 @@ Result<std::string> body_of(const RegistryAddress& address, std::string_view tar
     const std::string* const message = details ? text_in(*details, "message") : nullptr;
     Error error{.message = fmt::format("the schema registry {}{} answered with status {}",
                                        address.origin, address.path, status),
-                .is_denied = status == 401 || status == 403};
+                .is_denied = status == 401 || status == 403,
+                .peer_code = status};
     if (message != nullptr) {
         error.message += ": " + unicode::excerpt(*message, 2000);
     }
@@ -49,13 +50,14 @@ Result<std::string> body_of(const RegistryAddress& address, std::string_view tar
 
 class HttpRegistryClient final : public RegistryClient {
  public:
-    HttpRegistryClient(runtime::Loop& loop, ClientSettings settings)
+    HttpRegistryClient(runtime::Loop& loop, runtime::Network& network, ClientSettings settings)
         : x_loop(loop), x_settings(std::move(settings)) {
         for (const RegistryAddress& address : x_settings.addresses) {
-            runtime::HttpClientOptions options = x_settings.http;
+            runtime::UrlClientOptions options = x_settings.http;
             options.base_url = address.origin;
             options.response_bytes_max = kAnswerBytesMax;
-            x_servers.push_back(runtime::make_http_client(loop, std::move(options)));
+            x_servers.push_back(
+                std::make_unique<runtime::UrlClient>(loop, network, std::move(options)));
         }
     }
     ~HttpRegistryClient() override {
@@ -100,9 +102,9 @@ class HttpRegistryClient final : public RegistryClient {
             request.body = *attempt.body;
         }
         const std::uint64_t number = ++x_started;
-        // The HTTP client only limits silence, so it would wait for an answer that trickles.
+        // This also covers the wait for a connection of the pool, and an answer that trickles.
         attempt.deadline = x_loop.run_after(
-            x_settings.http.connect_timeout + x_settings.http.read_timeout,
+            x_settings.http.pool.connect_timeout + x_settings.http.silence_max,
             [this, number, &address] {
                 end(number, fail(Errc::timed_out, address.origin + ": no answer in time"));
             });
@@ -148,7 +150,7 @@ class HttpRegistryClient final : public RegistryClient {
 
     runtime::Loop& x_loop;
     const ClientSettings x_settings;
-    std::vector<std::unique_ptr<runtime::HttpClient>> x_servers;
+    std::vector<std::unique_ptr<runtime::UrlClient>> x_servers;
     std::size_t x_preferred = 0;  // the server that answered last
     std::uint64_t x_started = 0;
     std::map<std::uint64_t, Attempt> x_attempts;  // bounded by the queues of the HTTP clients
@@ -160,8 +162,9 @@ bool is_outage(const Error& error) {
     return error.code == Errc::connection_lost || error.code == Errc::timed_out;
 }
 
-std::unique_ptr<RegistryClient> make_registry_client(runtime::Loop& loop, ClientSettings settings) {
-    return std::make_unique<HttpRegistryClient>(loop, std::move(settings));
+std::unique_ptr<RegistryClient> make_registry_client(runtime::Loop& loop, runtime::Network& network,
+                                                     ClientSettings settings) {
+    return std::make_unique<HttpRegistryClient>(loop, network, std::move(settings));
 }
 
 }  // namespace millrace::registry

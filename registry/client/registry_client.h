@@ -33,6 +33,7 @@ class RegistryClient {
 bool is_outage(const Error& error);
 
 // It starts no thread and sends nothing before the first request.
-std::unique_ptr<RegistryClient> make_registry_client(runtime::Loop& loop, ClientSettings settings);
+std::unique_ptr<RegistryClient> make_registry_client(runtime::Loop& loop, runtime::Network& network,
+                                                     ClientSettings settings);
 
 }  // namespace millrace::registry

@@ -204,8 +204,8 @@ class Comparison final : public Judge {
             if (!goes_on(is_met, goal.mode)) {
                 return false;
             }
-            const Answer answer = x_tools.validator.accepts(goal.reader, *constant.value);
-            if (answer == Answer::yes || !x_tools.writers.may_write(goal.writer, *constant.value)) {
+            const Truth answer = x_tools.validator.accepts(goal.reader, *constant.value);
+            if (answer == Truth::yes || !x_tools.writers.may_write(goal.writer, *constant.value)) {
                 continue;
             }
             const Assertions& own = goal.reader.own;
@@ -215,8 +215,8 @@ class Comparison final : public Judge {
                 goal.mode, rule,
                 fmt::format(
                     "the writer allows the value {}, {}", unicode::excerpt(constant.identity),
-                    answer == Answer::no ? "but the reader does not"
-                                         : "and the registry cannot tell whether the reader does"));
+                    answer == Truth::no ? "but the reader does not"
+                                        : "and the registry cannot tell whether the reader does"));
         }
         return is_met;
     }

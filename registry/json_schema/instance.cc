@@ -58,13 +58,13 @@ class FaultFinder {
 
  private:
     bool rejects(const Node* schema, const OrderedJson& value) {
-        return schema != nullptr && x_validator.accepts(*schema, value) == Answer::no &&
+        return schema != nullptr && x_validator.accepts(*schema, value) == Truth::no &&
                !x_work.is_over();
     }
 
     // It always returns an error.
     Status explain(const Node& schema, const OrderedJson& value) {
-        if (x_validator.meets(schema.own, value) == Answer::no && !x_work.is_over()) {
+        if (x_validator.meets(schema.own, value) == Truth::no && !x_work.is_over()) {
             return explain_own(schema.own, value);
         }
         for (const Edge& edge : schema.all(Role::all_of)) {
@@ -93,9 +93,9 @@ class FaultFinder {
             return named;
         }
         for (const Edge& edge : schema.all(Role::pattern_property)) {
-            if (const Answer match = x_validator.matches(edge.name, member.key);
-                match != Answer::no) {
-                return match == Answer::yes ? edge.node : nullptr;
+            if (const Truth match = x_validator.matches(edge.name, member.key);
+                match != Truth::no) {
+                return match == Truth::yes ? edge.node : nullptr;
             }
         }
         return schema.find(Role::other_properties);
@@ -139,7 +139,7 @@ class FaultFinder {
         }
         if (value.is_string()) {
             const bool breaks_pattern =
-                own.pattern && x_validator.matches(*own.pattern, value.text) == Answer::no;
+                own.pattern && x_validator.matches(*own.pattern, value.text) == Truth::no;
             return wrong_value(breaks_pattern ? "a match of " + in_quotes(*own.pattern)
                                               : allowed_by(own.length) + " characters",
                                value);
@@ -205,7 +205,7 @@ class JsonCodec final : public Codec {
         const Work budget = work;
         const Node& root = x_graph.nodes.front();
         if (validates && x_graph.ambiguous_ref.empty() &&
-            Validator(work).accepts(root, value) == Answer::no && !work.is_over()) {
+            Validator(work).accepts(root, value) == Truth::no && !work.is_over()) {
             return fail(FaultFinder(budget).find(root, value));
         }
         return {};

@@ -365,13 +365,13 @@ class KeywordRules {
             if (!goes_on()) {
                 break;
             }
-            const Answer match = x_tools.validator.matches(edge.name, name);
-            is_matched |= match == Answer::yes;
-            if (match == Answer::no) {
+            const Truth match = x_tools.validator.matches(edge.name, name);
+            is_matched |= match == Truth::yes;
+            if (match == Truth::no) {
                 continue;
             }
             const Writer written = x_tools.writers.property(x_writer, name, edge.name);
-            if (match == Answer::yes) {
+            if (match == Truth::yes) {
                 compare(*edge.node, written, step_to(name));
             } else if (!reads_quietly(*edge.node, written)) {
                 refuse(

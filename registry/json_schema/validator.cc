@@ -7,28 +7,28 @@
 namespace millrace::registry::json_schema {
 namespace {
 
-Answer answer_of(bool is_so) {
-    return is_so ? Answer::yes : Answer::no;
+Truth answer_of(bool is_so) {
+    return is_so ? Truth::yes : Truth::no;
 }
 
-Answer opposite(Answer answer) {
-    return answer == Answer::unknown ? answer : answer_of(answer == Answer::no);
+Truth opposite(Truth answer) {
+    return answer == Truth::unknown ? answer : answer_of(answer == Truth::no);
 }
 
 // Counts the answers of several subschemas or items.
 struct Tally {
     Range yes = {.low = 0, .high = 0};
 
-    void add(Answer answer) {
-        yes.low += answer == Answer::yes ? 1 : 0;
-        yes.high += answer == Answer::no ? 0 : 1;
+    void add(Truth answer) {
+        yes.low += answer == Truth::yes ? 1 : 0;
+        yes.high += answer == Truth::no ? 0 : 1;
     }
-    Answer is_within(Range allowed) const {
+    Truth is_within(Range allowed) const {
         if (allowed.covers_low(yes) && allowed.covers_high(yes)) {
-            return Answer::yes;
+            return Truth::yes;
         }
         allowed.intersect(yes);
-        return allowed.is_empty() ? Answer::no : Answer::unknown;
+        return allowed.is_empty() ? Truth::no : Truth::unknown;
     }
 };
 
@@ -68,14 +68,14 @@ Number characters_in(std::string_view text) {
 
 }  // namespace
 
-Answer Validator::matches(std::string_view pattern, std::string_view text) {
+Truth Validator::matches(std::string_view pattern, std::string_view text) {
     constexpr std::size_t kSimpleSteps = 2'000;
     constexpr std::size_t kComplexSteps = 100'000;
     const bool is_simple = kafka::Re2Pattern::is_simple(pattern);
     // Counted repetitions make the program far longer than the pattern.
     if (!x_work.spend(pattern.size() +
                       (text.size() + 1) * (is_simple ? 1 + pattern.size() / 8 : 200))) {
-        return Answer::unknown;
+        return Truth::unknown;
     }
     const auto [compiled, is_new] = x_patterns.try_emplace(pattern);
     if (is_new && is_portable(pattern) && x_work.spend(is_simple ? kSimpleSteps : kComplexSteps)) {
@@ -84,30 +84,30 @@ Answer Validator::matches(std::string_view pattern, std::string_view text) {
         }
     }
     if (!compiled->second || !is_printable_ascii(text)) {
-        return Answer::unknown;
+        return Truth::unknown;
     }
     return answer_of(compiled->second->matches(text));
 }
 
-Answer Validator::accepts(const Node& schema, const OrderedJson& value) {
+Truth Validator::accepts(const Node& schema, const OrderedJson& value) {
     const Work::Level level(x_work);
     if (!x_work.spend(4 + schema.edges.size() + value.children.size())) {
-        return Answer::unknown;
+        return Truth::unknown;
     }
-    Answer answer = meets(schema.own, value);
-    if (answer != Answer::no) {
+    Truth answer = meets(schema.own, value);
+    if (answer != Truth::no) {
         answer = std::min(answer, meets_in_place(schema, value));
     }
-    if (answer != Answer::no && value.is_array()) {
+    if (answer != Truth::no && value.is_array()) {
         answer = std::min(answer, accepts_items(schema, value));
     }
-    if (answer != Answer::no && value.is_object()) {
+    if (answer != Truth::no && value.is_object()) {
         answer = std::min(answer, accepts_members(schema, value));
     }
     return answer;
 }
 
-Answer Validator::accepts_name(const Node& schema, std::string_view name) {
+Truth Validator::accepts_name(const Node& schema, std::string_view name) {
     OrderedJson value;
     value.kind = OrderedJson::Kind::string;
     value.text = name;
@@ -120,11 +120,11 @@ std::string Validator::counted_identity(const OrderedJson& value) {
     return identity;
 }
 
-Answer Validator::meets(const Assertions& own, const OrderedJson& value) {
+Truth Validator::meets(const Assertions& own, const OrderedJson& value) {
     x_work.spend_on_text(value.text.size());
     if ((own.types & type_of(value)) == 0 ||
         (own.constants && !own.has_constant(counted_identity(value)))) {
-        return Answer::no;
+        return Truth::no;
     }
     const auto count = static_cast<Number>(value.children.size());
     if (value.is_number()) {
@@ -135,7 +135,7 @@ Answer Validator::meets(const Assertions& own, const OrderedJson& value) {
     }
     if (value.is_string()) {
         return std::min(answer_of(own.length.contains(characters_in(value.text))),
-                        own.pattern ? matches(*own.pattern, value.text) : Answer::yes);
+                        own.pattern ? matches(*own.pattern, value.text) : Truth::yes);
     }
     if (value.is_array()) {
         std::set<std::string> seen;
@@ -152,16 +152,16 @@ Answer Validator::meets(const Assertions& own, const OrderedJson& value) {
                                             std::ranges::all_of(own.required, is_there)));
 }
 
-Answer Validator::meets_in_place(const Node& schema, const OrderedJson& value) {
-    Answer answer = Answer::yes;
-    Answer any = answer_of(schema.all(Role::any_of).empty());
+Truth Validator::meets_in_place(const Node& schema, const OrderedJson& value) {
+    Truth answer = Truth::yes;
+    Truth any = answer_of(schema.all(Role::any_of).empty());
     Tally one;
     for (const Edge& edge : schema.edges) {
         x_work.spend(edge.name.size() / 16);
         if (edge.role == Role::all_of ||
             (edge.role == Role::dependent && value.find(edge.name) != nullptr)) {
             answer = std::min(answer, accepts(*edge.node, value));
-        } else if (edge.role == Role::any_of && any != Answer::yes) {
+        } else if (edge.role == Role::any_of && any != Truth::yes) {
             any = std::max(any, accepts(*edge.node, value));
         } else if (edge.role == Role::one_of) {
             one.add(accepts(*edge.node, value));
@@ -173,22 +173,22 @@ Answer Validator::meets_in_place(const Node& schema, const OrderedJson& value) {
         answer = std::min(answer, one.is_within({.low = 1, .high = 1}));
     }
     if (const Node* condition = schema.find(Role::condition)) {
-        const Answer holds = accepts(*condition, value);
-        if (const Node* then = schema.find(Role::then); then != nullptr && holds != Answer::no) {
+        const Truth holds = accepts(*condition, value);
+        if (const Node* then = schema.find(Role::then); then != nullptr && holds != Truth::no) {
             answer = std::min(answer, std::max(opposite(holds), accepts(*then, value)));
         }
         if (const Node* other = schema.find(Role::otherwise);
-            other != nullptr && holds != Answer::yes) {
+            other != nullptr && holds != Truth::yes) {
             answer = std::min(answer, std::max(holds, accepts(*other, value)));
         }
     }
     return std::min(answer, any);
 }
 
-Answer Validator::accepts_items(const Node& schema, const OrderedJson& array) {
+Truth Validator::accepts_items(const Node& schema, const OrderedJson& array) {
     const bool is_opaque =
         schema.find(Role::unevaluated_items) != nullptr && !array.children.empty();
-    Answer answer = is_opaque ? Answer::unknown : Answer::yes;
+    Truth answer = is_opaque ? Truth::unknown : Truth::yes;
     const Node* contains = schema.find(Role::contains);
     Tally contained;
     for (std::size_t at = 0; at < array.children.size(); ++at) {
@@ -203,28 +203,28 @@ Answer Validator::accepts_items(const Node& schema, const OrderedJson& array) {
                                : std::min(answer, contained.is_within(schema.own.contained));
 }
 
-Answer Validator::accepts_members(const Node& schema, const OrderedJson& object) {
+Truth Validator::accepts_members(const Node& schema, const OrderedJson& object) {
     const bool is_opaque =
         schema.find(Role::unevaluated_properties) != nullptr && !object.children.empty();
-    Answer answer = is_opaque ? Answer::unknown : Answer::yes;
+    Truth answer = is_opaque ? Truth::unknown : Truth::yes;
     for (const OrderedJson& member : object.children) {
         if (!x_work.spend_on_text(member.key.size())) {
-            return Answer::unknown;
+            return Truth::unknown;
         }
         const Node* property = schema.find(Role::property, member.key);
-        Answer is_named = answer_of(property != nullptr);
+        Truth is_named = answer_of(property != nullptr);
         if (property != nullptr) {
             answer = std::min(answer, accepts(*property, member));
         }
         for (const Edge& edge : schema.all(Role::pattern_property)) {
-            const Answer match = matches(edge.name, member.key);
+            const Truth match = matches(edge.name, member.key);
             is_named = std::max(is_named, match);
-            if (match != Answer::no) {
+            if (match != Truth::no) {
                 answer = std::min(answer, std::max(opposite(match), accepts(*edge.node, member)));
             }
         }
         if (const Node* other = schema.find(Role::other_properties);
-            other != nullptr && is_named != Answer::yes) {
+            other != nullptr && is_named != Truth::yes) {
             answer = std::min(answer, std::max(is_named, accepts(*other, member)));
         }
         if (const Node* names = schema.find(Role::property_names)) {

@@ -13,23 +13,23 @@
 namespace millrace::registry::json_schema {
 
 // The order makes std::min a conjunction and std::max a disjunction.
-enum class Answer : std::uint8_t { no, unknown, yes };
+enum class Truth : std::uint8_t { no, unknown, yes };
 
 class Validator {
  public:
     explicit Validator(Work& work) : x_work(work) {}
 
-    Answer accepts(const Node& schema, const OrderedJson& value);
-    Answer accepts_name(const Node& schema, std::string_view name);
+    Truth accepts(const Node& schema, const OrderedJson& value);
+    Truth accepts_name(const Node& schema, std::string_view name);
     // Whether the pattern is found in the text. It is unknown wherever RE2 and ECMAScript may differ.
-    Answer matches(std::string_view pattern, std::string_view text);
+    Truth matches(std::string_view pattern, std::string_view text);
     // Looks only at the keywords that have no subschemas.
-    Answer meets(const Assertions& own, const OrderedJson& value);
+    Truth meets(const Assertions& own, const OrderedJson& value);
 
  private:
-    Answer meets_in_place(const Node& schema, const OrderedJson& value);
-    Answer accepts_items(const Node& schema, const OrderedJson& array);
-    Answer accepts_members(const Node& schema, const OrderedJson& object);
+    Truth meets_in_place(const Node& schema, const OrderedJson& value);
+    Truth accepts_items(const Node& schema, const OrderedJson& array);
+    Truth accepts_members(const Node& schema, const OrderedJson& object);
     std::string counted_identity(const OrderedJson& value);
 
     Work& x_work;

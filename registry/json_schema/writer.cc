@@ -131,14 +131,14 @@ Writer Writers::property(const Writer& object, std::string_view name,
         add(writer, declared);
         bool is_other = declared == nullptr;
         for (const Edge& edge : node->all(Role::pattern_property)) {
-            const Answer match =
-                edge.name == matched ? Answer::yes : x_validator.matches(edge.name, name);
-            add(writer, match == Answer::yes ? edge.node : nullptr);
-            is_other &= match == Answer::no;
+            const Truth match =
+                edge.name == matched ? Truth::yes : x_validator.matches(edge.name, name);
+            add(writer, match == Truth::yes ? edge.node : nullptr);
+            is_other &= match == Truth::no;
         }
         add(writer, is_other ? node->find(Role::other_properties) : nullptr);
         const Node* names = node->find(Role::property_names);
-        if (names != nullptr && x_validator.accepts_name(*names, name) == Answer::no) {
+        if (names != nullptr && x_validator.accepts_name(*names, name) == Truth::no) {
             writer.types = 0;
         }
     }
@@ -149,7 +149,7 @@ bool Writers::may_write(const Writer& writer, const OrderedJson& value) {
     // The last nodes are the decided branches, which say the most.
     return x_work.spend_on_text(value.text.size()) && (writer.types & type_of(value)) != 0 &&
            std::none_of(writer.nodes.rbegin(), writer.nodes.rend(), [&](const Node* node) {
-               return x_validator.accepts(*node, value) == Answer::no;
+               return x_validator.accepts(*node, value) == Truth::no;
            });
 }
 

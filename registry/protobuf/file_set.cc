@@ -38,6 +38,10 @@ class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
         if (!message.empty()) {
             return;
         }
+        const auto* const option = dynamic_cast<const pb::UninterpretedOption*>(part);
+        is_about_meta_option = location == OPTION_NAME && option != nullptr &&
+                               option->name_size() > 0 &&
+                               option->name(0).name_part().starts_with("confluent.");
         int line = -1;
         int column = 0;
         source_.locations.Find(part, location, &line, &column);
@@ -46,6 +50,7 @@ class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
     }
 
     std::string message;
+    bool is_about_meta_option = false;
 
  private:
     const SourceFile& source_;
@@ -84,8 +89,8 @@ Status parse_source(std::string_view text, SourceFile& source) {
 }
 
 // Confluent's converter for Kafka Connect uses the options of meta.proto without importing it.
-bool lacks_meta_import(const pb::FileDescriptorProto& proto, const Error& error) {
-    return error.message.contains("Option \"(confluent.") &&
+bool lacks_meta_import(const pb::FileDescriptorProto& proto, const FirstBuildError& error) {
+    return error.is_about_meta_option &&
            std::count(proto.dependency().begin(), proto.dependency().end(), kMetaPath) == 0;
 }
 
@@ -112,11 +117,13 @@ class Loader {
             TRY(load_import(std::string(kDescriptorPath)));
         }
         source.proto.set_name(name);
-        Result<const pb::FileDescriptor*> file = build(source);
-        if (!file && lacks_meta_import(source.proto, file.error())) {
+        FirstBuildError errors(source);
+        Result<const pb::FileDescriptor*> file = build(source, errors);
+        if (!file && lacks_meta_import(source.proto, errors)) {
             TRY(load_import(std::string(kMetaPath)));
             source.proto.add_dependency(std::string(kMetaPath));
-            file = build(source);
+            errors.message.clear();
+            file = build(source, errors);
         }
         importers_.pop_back();
         return in_file(name, std::move(file));
@@ -150,8 +157,7 @@ class Loader {
         return true;
     }
 
-    Result<const pb::FileDescriptor*> build(const SourceFile& source) {
-        FirstBuildError errors(source);
+    Result<const pb::FileDescriptor*> build(const SourceFile& source, FirstBuildError& errors) {
         const pb::FileDescriptor* file = pool_.BuildFileCollectingErrors(source.proto, &errors);
         if (file == nullptr) {
             return fail(Errc::malformed, errors.message);
@@ -177,7 +183,8 @@ class Loader {
         } else if (path == kDescriptorPath) {
             SourceFile source;
             fill_descriptor_file(source.proto);
-            TRY(in_file(path, build(source)));
+            FirstBuildError errors(source);
+            TRY(in_file(path, build(source, errors)));
         } else if (const std::optional<std::string> text = built_in_text(path)) {
             TRY(load(path, *text));
         } else {

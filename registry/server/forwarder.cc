@@ -1,7 +1,5 @@
 #include "registry/server/forwarder.h"
 
-#include <fmt/format.h>
-
 #include <optional>
 
 #include "registry/api/call.h"
@@ -12,22 +10,20 @@ namespace {
 constexpr std::size_t kForwardsAtOnceMax = 16;
 constexpr Duration kDepositionCheck = 250ms;
 
-std::string forwarded_head(const runtime::HttpRequest& request, const runtime::Endpoint& writer,
-                           std::int32_t generation) {
-    const auto login = request.headers.find("authorization");
-    return fmt::format(
-        "{} {} HTTP/1.1\r\nhost: {}\r\ncontent-type: application/json\r\n"
-        "content-length: {}\r\n{}: {}\r\n{}: {}\r\n{}\r\n",
-        request.method, runtime::request_target(request), writer.to_string(), request.body.size(),
-        kForwardedHeader, undecoded_path(request), kGenerationHeader, generation,
-        login == request.headers.end() ? "" : "authorization: " + login->second + "\r\n");
+runtime::HttpRequest forwarded(runtime::HttpRequest request, std::int32_t generation) {
+    runtime::HttpHeaders headers{{"content-type", "application/json"},
+                                 {kForwardedHeader, undecoded_path(request)},
+                                 {kGenerationHeader, std::to_string(generation)}};
+    headers.insert(request.headers.extract("authorization"));
+    request.headers = std::move(headers);
+    return request;
 }
 
 struct Forwarding {
     explicit Forwarding(runtime::Loop& loop) : ended(loop) {}
 
     jobs::Signal ended;
-    std::optional<Result<object_store::Answer>> answer;
+    std::optional<Result<runtime::ReceivedResponse>> answer;
 };
 
 }  // namespace
@@ -40,17 +36,16 @@ jobs::Job<Reply> Forwarder::send(const runtime::HttpRequest& request, std::strin
     }
     const runtime::Endpoint writer = CO_TRY(runtime::Endpoint::parse(url.substr(x_scheme.size())));
     if (std::exchange(x_url, url) != url) {
-        x_pool = std::make_shared<object_store::ConnectionPool>(x_loop, x_network, writer,
-                                                                kForwardsAtOnceMax);
+        x_pool = std::make_shared<runtime::ConnectionPool>(x_loop, x_network, writer,
+                                                           runtime::PoolLimits{kForwardsAtOnceMax});
     }
     const auto pool = x_pool;
     const auto forwarding = std::make_shared<Forwarding>(x_loop);
-    pool->send({.head = forwarded_head(request, writer, generation),
-                .body = SharedBytes(to_bytes(request.body)),
+    pool->send({.request = forwarded(request, generation),
                 .answer_bytes_max = 2 * kRequestBytesMax,
                 .silence_max = deadline - x_loop.now(),
                 .start_by = deadline,
-                .done = [forwarding](Result<object_store::Answer> answer) {
+                .done = [forwarding](Result<runtime::ReceivedResponse> answer) {
                     forwarding->answer = std::move(answer);
                     forwarding->ended.notify();
                 }});
@@ -64,7 +59,7 @@ jobs::Job<Reply> Forwarder::send(const runtime::HttpRequest& request, std::strin
         }
         (void)co_await forwarding->ended.wait(kDepositionCheck);
     }
-    const object_store::Answer answer = CO_TRY(*std::move(forwarding->answer));
+    const runtime::ReceivedResponse answer = CO_TRY(*std::move(forwarding->answer));
     if (answer.is_too_large) {
         co_return fail(Errc::invalid_argument, "its answer is too large");
     }

@@ -34,7 +34,7 @@ class Forwarder {
     std::string x_scheme;
     std::string x_url;
     // Jobs keep the connections to an earlier writer for as long as they wait for it.
-    std::shared_ptr<object_store::ConnectionPool> x_pool;
+    std::shared_ptr<runtime::ConnectionPool> x_pool;
 };
 
 }  // namespace millrace::registry

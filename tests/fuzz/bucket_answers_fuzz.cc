@@ -21,7 +21,7 @@ void check_credentials(const Credentials& credentials) {
     CHECK(runtime::is_header_value(credentials.access_key_id + credentials.session_token));
 }
 
-void check_refusal(const Answer& answer) {
+void check_refusal(const runtime::ReceivedResponse& answer) {
     for (const Error& error : {refusal_of(answer, {"s3:GetObject", "eu", {}, {"s3cret"}}).error,
                                sts_error_of(answer, "s3cret")}) {
         check_message(error);
@@ -30,8 +30,8 @@ void check_refusal(const Answer& answer) {
 }
 
 // As a connection does: what is not used is shown again with what follows.
-std::optional<Answer> read_in_pieces(BytesView bytes, std::size_t cut) {
-    AnswerParser parser(kBodyMax);
+std::optional<runtime::ReceivedResponse> read_in_pieces(BytesView bytes, std::size_t cut) {
+    runtime::HttpResponseParser parser(kBodyMax);
     std::size_t used = 0;
     for (const std::size_t shown : {cut, bytes.size()}) {
         const Result<std::size_t> step = parser.feed(bytes.subspan(used, shown - used));
@@ -56,7 +56,7 @@ void check_answer(fuzz::Input& input) {
         CHECK(whole->status == pieces->status && whole->headers == pieces->headers &&
               whole->text() == pieces->text() && whole->is_too_large == pieces->is_too_large);
         CHECK(whole->body.size() <=
-              (whole->is_success() ? kBodyMax : AnswerParser::kErrorBytesMax));
+              (whole->is_success() ? kBodyMax : runtime::HttpResponseParser::kErrorBytesMax));
         check_refusal(*whole);
     }
 }

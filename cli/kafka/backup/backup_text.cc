@@ -19,7 +19,6 @@ namespace {
 using Json = nlohmann::json;
 using ListedBackup = CommandOutcome::Backup;
 using unicode::visible;
-namespace restore_state = kafka::restore_state;
 
 constexpr std::size_t kShownCutsMax = 10;
 
@@ -48,8 +47,10 @@ std::string restore_status_text(const RestoreView& restore, bool is_latest) {
     out += labelled(
         "From", fmt::format("{} of cluster {}", cut_text(restore.cut), visible(restore.source)));
     out += labelled("State", restore_progress_text(restore));
-    const bool is_unconfirmed = restore.state == restore_state::kUnconfirmed;
-    if (is_unconfirmed || (is_latest && restore.state == restore_state::kDone)) {
+    const bool is_unconfirmed =
+        kafka::restore_state_of(restore.state) == kafka::RestoreState::unconfirmed;
+    if (is_unconfirmed ||
+        (is_latest && kafka::restore_state_of(restore.state) == kafka::RestoreState::done)) {
         for (const std::string& sentence : restore.report) {
             out += labelled("Report", visible(sentence));
         }
@@ -274,7 +275,8 @@ std::string verification_json(const CommandOutcome& outcome) {
 std::string restore_progress_text(const RestoreView& restore) {
     std::string out = visible(restore.state);
     const bool has_bytes =
-        restore.state == restore_state::kChecking || restore.state == restore_state::kCopying;
+        kafka::restore_state_of(restore.state) == kafka::RestoreState::checking ||
+        kafka::restore_state_of(restore.state) == kafka::RestoreState::copying;
     if (has_bytes) {
         const std::string done = bytes_done_text(restore.done_bytes, restore.total_bytes);
         out += fmt::format("{}{}, time left {}", done.empty() ? "" : ": ", done,
@@ -285,8 +287,9 @@ std::string restore_progress_text(const RestoreView& restore) {
 
 std::string earlier_restore_text(const BackupView& backup, std::string_view new_name) {
     for (const RestoreView& restore : backup.restores | std::views::reverse) {
-        if (restore.new_name == new_name && (restore.state == restore_state::kDone ||
-                                             restore.state == restore_state::kUnconfirmed)) {
+        if (restore.new_name == new_name &&
+            (kafka::restore_state_of(restore.state) == kafka::RestoreState::done ||
+             kafka::restore_state_of(restore.state) == kafka::RestoreState::unconfirmed)) {
             return fmt::format(
                 ". Restore {} of {} has ended before, with {}; see 'millrace backup status'",
                 restore.id, restored_thing(restore), cut_text(restore.cut));
@@ -298,7 +301,7 @@ std::string earlier_restore_text(const BackupView& backup, std::string_view new_
 std::string restore_report_text(const RestoreView& restore, std::string_view connection) {
     std::string out =
         fmt::format("Restored {}.\n{}", restored_thing(restore), sentences_text(restore.report));
-    if (restore.state == restore_state::kUnconfirmed) {
+    if (kafka::restore_state_of(restore.state) == kafka::RestoreState::unconfirmed) {
         out += fmt::format(
             "\nNext, check the topics and their retention. Then let retention, compaction and "
             "links go on:\n  millrace backup confirm{}\n",

@@ -65,17 +65,17 @@ std::string backup_failure(const BackupView& backup, std::int64_t now_ms) {
 }
 
 BackupVerdict await_restore(const BackupView& backup, std::int64_t id) {
-    namespace state = kafka::restore_state;
     const RestoreView* const restore = find_by(backup.restores, id, &RestoreView::id);
     if (restore == nullptr) {
         return {BackupVerdict::doubtful,
                 fmt::format("the controller does not know restore {}", id)};
     }
-    if (restore->state == state::kFailed) {
+    if (kafka::restore_state_of(restore->state) == kafka::RestoreState::failed) {
         return {BackupVerdict::failed,
                 "the restore has failed: " + unicode::visible(restore->problem)};
     }
-    if (restore->state == state::kDone || restore->state == state::kUnconfirmed) {
+    if (kafka::restore_state_of(restore->state) == kafka::RestoreState::done ||
+        kafka::restore_state_of(restore->state) == kafka::RestoreState::unconfirmed) {
         return {};
     }
     return {BackupVerdict::waiting, restore_progress_text(*restore)};

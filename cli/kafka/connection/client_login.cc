@@ -13,7 +13,8 @@ namespace {
 class ToolLogin final : public sasl::Login {
  public:
     Status open(std::string_view mechanism, const sasl::KafkaProperties& properties) {
-        x_login = TRY(sasl::make_kafka_login(x_runner.loop(), *x_files, mechanism, properties));
+        x_login = TRY(sasl::make_kafka_login(x_runner.loop(), x_runner.network(), *x_files,
+                                             mechanism, properties));
         return {};
     }
 

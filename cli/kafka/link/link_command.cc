@@ -16,6 +16,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "lib/kafka/admin/link_admin.h"
+#include "lib/kafka/link_terms.h"
 
 namespace millrace::cli {
 namespace {
@@ -264,8 +265,8 @@ class LinkCommand {
     Status promote() {
         const LinkView before = TRY(describe({.with_check = true})).front();
         fmt::print(stderr, "{}", findings_text(before));
-        CutOverGoal goal = goal_of(TRY(alter(LinkAction::promote)), kafka::link_state::kPromoted);
-        goal.failed_over_before = topics_in_state(before, kafka::link_state::kFailedOver);
+        CutOverGoal goal = goal_of(TRY(alter(LinkAction::promote)), kafka::LinkState::promoted);
+        goal.failed_over_before = topics_in_state(before, kafka::LinkState::failed_over);
         print_flushed(
             "The promotion completes when the producers and consumers at the source have stopped.\n"
             "Ctrl-C ends only the waiting; 'millrace link resume {}' calls the promotion off.\n",
@@ -278,7 +279,7 @@ class LinkCommand {
 
     Status failover() {
         const std::vector<std::string> topics = TRY(finish_cut_over(
-            goal_of(TRY(alter(LinkAction::failover)), kafka::link_state::kFailedOver)));
+            goal_of(TRY(alter(LinkAction::failover)), kafka::LinkState::failed_over)));
         print_flushed("Failed over {}\n", topics_text(topics));
         if (!topics.empty()) {
             const LinkViews links = TRY(describe({.with_partitions = true}));
@@ -288,7 +289,7 @@ class LinkCommand {
         return {};
     }
 
-    CutOverGoal goal_of(const kafka::LinkChange& change, std::string_view state) const {
+    CutOverGoal goal_of(const kafka::LinkChange& change, kafka::LinkState state) const {
         return {.state = state,
                 .topics = to_set<std::string>(change.topics),
                 .is_whole_link = x_task.topics.empty()};

@@ -48,7 +48,7 @@ std::string topic_note(const LinkView::Topic& topic) {
 std::string topic_table(const LinkView& link) {
     TableRows rows;
     for (const LinkView::Topic& topic : link.topics) {
-        const bool is_over = is_cut_over(topic.state);
+        const bool is_over = is_cut_over(kafka::link_state_of(topic.state));
         rows.push_back({visible(topic.name), visible(topic.state),
                         figure_text(topic.partition_count),
                         is_over ? "-" : figure_text(topic.lag_records),
@@ -60,7 +60,7 @@ std::string topic_table(const LinkView& link) {
 std::string partition_table(const LinkView& link) {
     TableRows rows;
     for (const LinkView::Topic& topic : link.topics) {
-        const bool is_over = is_cut_over(topic.state);
+        const bool is_over = is_cut_over(kafka::link_state_of(topic.state));
         for (const auto& at : topic.partitions) {
             // The controller knows whether the source's end is recent enough to tell the lag.
             const std::int64_t lag =
@@ -133,10 +133,6 @@ Json link_json(const LinkView& link) {
 
 }  // namespace
 
-bool is_cut_over(std::string_view state) {
-    return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
-}
-
 std::string lag_text(const LinkView& link) {
     const std::string rate =
         link.bytes_per_second < 0 ? "unknown" : rebalance::bytes_text(link.bytes_per_second) + "/s";
@@ -174,7 +170,7 @@ std::string link_status_text(const LinkView& link, bool with_partitions) {
         "Link {}: {}\n  Source    {} (cluster {})\n  Settings  {}\n", visible(link.name),
         visible(link.state), visible(source == nullptr ? "unknown" : source->value.value_or("")),
         visible(link.source_cluster_id), shown_settings(link));
-    if (!is_cut_over(link.state)) {
+    if (!is_cut_over(kafka::link_state_of(link.state))) {
         out += fmt::format("  Progress  {}\n", lag_text(link));
     }
     out += link.topics.empty() ? "\nThe link has no topics.\n" : topic_table(link);

@@ -14,9 +14,6 @@ namespace millrace::cli {
 
 using LinkView = kafka::DescribeLinksResponse::Link;
 
-// Whether the state of a topic or link is promoted or failed-over.
-bool is_cut_over(std::string_view state);
-
 // Lag, rate and time left, in one line without a line end.
 std::string lag_text(const LinkView& link);
 // The problems of the link and of its partitions, a line each.

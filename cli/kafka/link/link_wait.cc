@@ -11,8 +11,6 @@
 namespace millrace::cli {
 namespace {
 
-namespace link_state = kafka::link_state;
-
 // A lag of zero proves nothing while the source or its topics cannot be listed.
 const LinkView::Problem* problem_that_hides_lag(const LinkView& link) {
     const auto found = std::ranges::find_if(link.problems, [&link](const auto& problem) {
@@ -23,21 +21,21 @@ const LinkView::Problem* problem_that_hides_lag(const LinkView& link) {
 
 WaitVerdict no_lag_of(const LinkView& link) {
     const std::string name = unicode::visible(link.name);
-    if (is_cut_over(link.state)) {
+    if (is_cut_over(kafka::link_state_of(link.state))) {
         return {};
     }
-    if (link.state == link_state::kPaused) {
+    if (kafka::link_state_of(link.state) == kafka::LinkState::paused) {
         return {WaitVerdict::stuck,
                 fmt::format("link {0} is paused; 'millrace link resume {0}' goes on", name)};
     }
-    if (link.state == link_state::kStopped) {
+    if (kafka::link_state_of(link.state) == kafka::LinkState::stopped) {
         return {WaitVerdict::stuck, fmt::format("link {} has stopped partitions", name)};
     }
     if (const auto* const problem = problem_that_hides_lag(link)) {
         return {WaitVerdict::waiting, name + ": " + unicode::visible(problem->message)};
     }
     const bool has_all = std::ranges::all_of(link.topics, [](const LinkView::Topic& topic) {
-        return is_cut_over(topic.state) || topic.lag_records == 0;
+        return is_cut_over(kafka::link_state_of(topic.state)) || topic.lag_records == 0;
     });
     // The lag of the link is unknown while a topic or a partition of the source is not here yet.
     if (has_all && link.lag_records == 0) {
@@ -50,23 +48,23 @@ WaitVerdict no_lag_of(const LinkView& link) {
                         hindrance == nullptr ? "" : "; " + unicode::visible(hindrance->message))};
 }
 
-bool is_under_way(std::string_view state) {
-    return state == link_state::kPromoting || state == link_state::kFailingOver;
+bool is_under_way(kafka::LinkState state) {
+    return state == kafka::LinkState::promoting || state == kafka::LinkState::failing_over;
 }
 
 // Why a topic that has not reached the goal never will; empty if it is on its way.
-std::string obstacle(const LinkView::Topic& topic, std::string_view goal) {
-    if (goal == link_state::kPromoted &&
+std::string obstacle(const LinkView::Topic& topic, kafka::LinkState goal) {
+    if (goal == kafka::LinkState::promoted &&
         std::ranges::any_of(topic.partitions, &LinkView::Topic::Partition::is_stopped)) {
         return "has stopped partitions";
     }
-    if (is_under_way(topic.state)) {
+    if (is_under_way(kafka::link_state_of(topic.state))) {
         return "";
     }
-    if (topic.state == link_state::kFailedOver) {
+    if (kafka::link_state_of(topic.state) == kafka::LinkState::failed_over) {
         return "was failed over, so records may be missing";
     }
-    return topic.state == link_state::kPaused
+    return kafka::link_state_of(topic.state) == kafka::LinkState::paused
                ? "is paused"
                : fmt::format("is {}, so the cut-over was called off", topic.state);
 }
@@ -98,10 +96,10 @@ WaitVerdict await_no_lag(std::span<const LinkView> links) {
     return all;
 }
 
-std::set<std::string> topics_in_state(const LinkView& link, std::string_view state) {
+std::set<std::string> topics_in_state(const LinkView& link, kafka::LinkState state) {
     std::set<std::string> names;
     for (const LinkView::Topic& topic : link.topics) {
-        if (topic.state == state) {
+        if (kafka::link_state_of(topic.state) == state) {
             names.insert(topic.name);
         }
     }
@@ -124,7 +122,8 @@ WaitVerdict await_cut_over(const LinkView& link, const CutOverGoal& goal) {
         }
         ++covered;
         // A promotion that completes first is more than a failover asks for.
-        if (topic.state == goal.state || topic.state == link_state::kPromoted) {
+        if (kafka::link_state_of(topic.state) == goal.state ||
+            kafka::link_state_of(topic.state) == kafka::LinkState::promoted) {
             ++reached;
         } else if (const std::string why = obstacle(topic, goal.state); !why.empty()) {
             return stuck(topic.name, why);
@@ -136,13 +135,14 @@ WaitVerdict await_cut_over(const LinkView& link, const CutOverGoal& goal) {
     if (!unseen.empty()) {
         return stuck(*unseen.begin(), "is no longer a topic of the link");
     }
-    if (reached == covered && (!goal.is_whole_link || is_cut_over(link.state))) {
+    if (reached == covered &&
+        (!goal.is_whole_link || is_cut_over(kafka::link_state_of(link.state)))) {
         return {};
     }
-    if (reached == covered && !is_under_way(link.state)) {
+    if (reached == covered && !is_under_way(kafka::link_state_of(link.state))) {
         return {WaitVerdict::stuck, "the link is " + unicode::visible(link.state)};
     }
-    const bool shows_lag = goal.state == link_state::kPromoted && link.lag_records > 0;
+    const bool shows_lag = goal.state == kafka::LinkState::promoted && link.lag_records > 0;
     return {WaitVerdict::waiting,
             fmt::format("{} of {} done{}{}", reached, counted(covered, "topic"),
                         shows_lag ? "; " + lag_text(link) : "", reason)};

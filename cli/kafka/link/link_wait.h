@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "cli/kafka/link/link_text.h"
+#include "lib/kafka/link_terms.h"
 
 namespace millrace::cli {
 
@@ -26,14 +27,14 @@ WaitVerdict await_topics(const LinkView& link, std::span<const std::string> topi
 WaitVerdict await_no_lag(std::span<const LinkView> links);
 
 struct CutOverGoal {
-    std::string_view state;        // promoted or failed-over
+    kafka::LinkState state;        // promoted or failed-over
     std::set<std::string> topics;  // those that the order has concerned
     bool is_whole_link = false;    // it also covers topics that the link finds meanwhile
     std::set<std::string> failed_over_before = {};
 
     bool covers(const std::string& topic) const { return is_whole_link || topics.contains(topic); }
 };
-std::set<std::string> topics_in_state(const LinkView& link, std::string_view state);
+std::set<std::string> topics_in_state(const LinkView& link, kafka::LinkState state);
 WaitVerdict await_cut_over(const LinkView& link, const CutOverGoal& goal);
 
 }  // namespace millrace::cli

@@ -10,8 +10,6 @@ namespace millrace::sim::backup {
 
 namespace {
 
-namespace states = kafka::restore_state;
-
 Result<RestoreStatus> status_of(Cluster& cluster, std::int64_t id) {
     for (RestoreStatus& status : TRY(cluster.describe()).restores) {
         if (status.id == id) {
@@ -94,8 +92,9 @@ Result<RestoreStatus> Restores::await_restore(Cluster& target, std::int64_t id, 
     const auto has_ended = [&]() -> Status {
         const std::string before = last.state;
         last = TRY(status_of(target, id));
-        if (last.state == states::kUnconfirmed || last.state == states::kDone ||
-            last.state == states::kFailed) {
+        if (last.state == kafka::name_of(kafka::RestoreState::unconfirmed) ||
+            last.state == kafka::name_of(kafka::RestoreState::done) ||
+            last.state == kafka::name_of(kafka::RestoreState::failed)) {
             return {};
         }
         if (has_faults && last.state != before && world.random().chance(0.4)) {
@@ -111,7 +110,7 @@ Result<RestoreStatus> Restores::await_restore(Cluster& target, std::int64_t id, 
         TRY(target.heal());
     }
     TRY(x_shared.eventually("the restore has ended", has_ended));
-    if (last.state == states::kFailed) {
+    if (last.state == kafka::name_of(kafka::RestoreState::failed)) {
         return fail(Errc::conflict, "the restore has failed: " + last.problem);
     }
     return last;

@@ -75,7 +75,7 @@ Status CutOverStage::promote() {
         x_sites.plan_faults(5s);
         TRY(order(kafka::LinkAction::promote));
     }
-    TRY(await_state(kafka::link_state::kPromoted, static_cast<int>(random.below(3))));
+    TRY(await_state(kafka::name_of(kafka::LinkState::promoted), static_cast<int>(random.below(3))));
     workload.abandons_transaction = false;
     return {};
 }
@@ -101,7 +101,8 @@ Status CutOverStage::fail_over() {
     }
     x_sites.plan_faults(1s, FaultScope::copy_only);
     TRY(order(kafka::LinkAction::failover));
-    TRY(await_state(kafka::link_state::kFailedOver, static_cast<int>(world.random().below(3))));
+    TRY(await_state(kafka::name_of(kafka::LinkState::failed_over),
+                    static_cast<int>(world.random().below(3))));
     x_sites.join();
     for (const std::string& server : x_sites.source().site.servers()) {
         world.start(server);

@@ -211,7 +211,7 @@ Status LinkedSites::catch_up() {
 
 Status LinkedSites::check_equal() {
     const LinkStatus status = TRY(x_copy->admin.link_status());
-    if (status.state != kafka::link_state::kMirroring || status.lag_records != 0) {
+    if (status.state != kafka::name_of(kafka::LinkState::mirroring) || status.lag_records != 0) {
         return fail(Errc::busy, fmt::format("the lag is {}", status.lag_records));
     }
     const auto copies = TRY(x_copy->admin.partitions(true));

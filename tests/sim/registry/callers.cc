@@ -34,13 +34,16 @@ class Caller final : public Program {
     // Errors: not_found for the status 404, and others if the outcome is unknown.
     jobs::Job<OrderedJson> call(std::string replica, std::string line, std::string body = {},
                                 bool is_direct = false) {
-        object_store::ConnectionPool pool(x_runtime.loop, x_runtime.network,
-                                          {replica, kRegistryPort}, 1);
-        const std::string head = fmt::format(
-            "{} HTTP/1.1\r\nhost: {}\r\ncontent-length: {}\r\n{}\r\n", line, replica, body.size(),
-            is_direct ? fmt::format("{}: /\r\n", registry::kForwardedHeader) : "");
-        const auto answer = CO_TRY(co_await jobs::Future<object_store::Answer>([&](auto then) {
-            pool.send({.head = head + body,
+        runtime::ConnectionPool pool(x_runtime.loop, x_runtime.network, {replica, kRegistryPort});
+        const std::size_t blank = line.find(' ');
+        runtime::HttpRequest request{.method = line.substr(0, blank),
+                                     .headers = {{":path", line.substr(blank + 1)}},
+                                     .body = std::move(body)};
+        if (is_direct) {
+            request.headers[registry::kForwardedHeader] = "/";
+        }
+        const auto answer = CO_TRY(co_await jobs::Future<runtime::ReceivedResponse>([&](auto then) {
+            pool.send({.request = request,
                        .silence_max = random().chance(0.2) ? 20s : 2s,
                        .done = std::move(then)});
         }));
@@ -71,7 +74,7 @@ class Caller final : public Program {
         const std::string replica = any_replica();
         const OrderedJson answer =
             CO_TRY(co_await call(replica, "POST " + subject + "/versions",
-                                 registry::ObjectText().text("schema", schema).close(), is_direct));
+                                 ObjectText().text("schema", schema).close(), is_direct));
         const std::int32_t id = registry::number_in(answer, "id").value_or(0);
         if (!x_ids.schemas.emplace(id, schema).second) {
             x_world.violation(

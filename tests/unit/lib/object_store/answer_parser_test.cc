@@ -6,14 +6,15 @@
 namespace millrace::object_store::answer_parser_test {
 
 // Gives the text byte by byte, and then ends the input.
-Result<Answer> parse(std::string_view text) {
-    AnswerParser parser(10);
+Result<runtime::ReceivedResponse> parse(std::string_view text) {
+    runtime::HttpResponseParser parser(10);
     std::size_t used = 0;
     for (std::size_t end = 1; end <= text.size(); ++end) {
         used += TRY(parser.feed(as_bytes(text.substr(used, end - used))));
     }
     parser.end_input();
-    return parser.is_done() ? Result<Answer>(parser.take()) : fail(Errc::connection_lost, "cut");
+    return parser.is_done() ? Result<runtime::ReceivedResponse>(parser.take())
+                            : fail(Errc::connection_lost, "cut");
 }
 
 TEST_CASE("An answer is whole only at its last byte") {
@@ -36,15 +37,17 @@ TEST_CASE("Answers are bounded") {
     must_fail(parse("\x15\x03\x01"), Errc::malformed, "not valid HTTP");
     for (const std::string start :
          {"HTTP/1.1 200 OK\r\nA: ", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;"}) {
-        const std::string text = start + std::string(AnswerParser::kHeadBytesMax, 'a');
-        must_fail(AnswerParser(10).feed(as_bytes(text)), Errc::malformed, "too long");
+        const std::string text =
+            start + std::string(runtime::HttpResponseParser::kHeadBytesMax, 'a');
+        must_fail(runtime::HttpResponseParser(10).feed(as_bytes(text)), Errc::malformed,
+                  "too long");
     }
 }
 
 TEST_CASE("A refusal for the clock says how far it is off") {
-    const Answer answer{403,
-                        {{"date", "Sat, 31 Jan 2026 12:00:00 GMT"}},
-                        shared(sim::s3_error(403, "RequestTimeTooSkewed").body)};
+    const runtime::ReceivedResponse answer{403,
+                                           {{"date", "Sat, 31 Jan 2026 12:00:00 GMT"}},
+                                           shared(sim::s3_error(403, "RequestTimeTooSkewed").body)};
     const WallTime now = read_iso_time("2026-01-31T11:00:00.5Z").value();
     REQUIRE(to_iso8601(now) == "2026-01-31T11:00:00Z");
     REQUIRE(

@@ -111,16 +111,12 @@ TEST_CASE_METHOD(TlsFixture,
     REQUIRE(call(*client)->status == 200);
 }
 
-TEST_CASE_METHOD(TlsFixture,
-                 "a certificate for another name is refused unless verification is off") {
+TEST_CASE_METHOD(TlsFixture, "a certificate for another name is refused") {
     serve("elsewhere");
     trust("elsewhere");
     const Error refusal = call(*make_http_client(loop, options())).error();
     REQUIRE(refusal.code == Errc::connection_lost);
     REQUIRE(refusal.message.contains("not trusted"));
-    HttpClientOptions careless = options();
-    careless.verify_server = false;
-    REQUIRE(call(*make_http_client(loop, careless))->status == 200);
 }
 
 TEST_CASE_METHOD(TlsFixture, "a write is not sent on a connection that has been idle for long") {

@@ -8,6 +8,7 @@
 #include "lib/sasl/text.h"
 #include "tests/support/manual_loop.h"
 #include "tests/support/memory_file_system.h"
+#include "tests/support/scripted_network.h"
 
 namespace mechanisms_test {
 
@@ -72,6 +73,7 @@ std::unique_ptr<ServerMechanism> scram_server(std::optional<WallTime> expiry = {
 
 struct Provider {
     testing::ManualLoop loop;
+    testing::ScriptedNetwork network{loop};
     testing::MemoryFileSystem files;
     std::map<std::string, std::string, std::less<>> values{
         {"sasl.jaas.config",
@@ -85,7 +87,9 @@ struct Provider {
             return found == values.end() ? std::nullopt : std::optional(found->second);
         }};
     }
-    auto server() { return make_kafka_server(loop, files, "OAUTHBEARER", properties(), {}); }
+    auto server() {
+        return make_kafka_server(loop, network, files, "OAUTHBEARER", properties(), {});
+    }
 
     void publish_new_key(std::string_view id) {
         key.reset(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"), EVP_PKEY_free);
@@ -226,8 +230,8 @@ TEST_CASE("SCRAM tells users from delegation tokens") {
 
 TEST_CASE("OAUTHBEARER without a handler makes and takes unsigned tokens") {
     Provider provider;
-    const auto login =
-        make_kafka_login(provider.loop, provider.files, "OAUTHBEARER", provider.properties());
+    const auto login = make_kafka_login(provider.loop, provider.network, provider.files,
+                                        "OAUTHBEARER", provider.properties());
     REQUIRE(outcome(*exchange_of(**login), **provider.server()) == "ann");
     provider.values["sasl.server.callback.handler.class"] = "com.example.Handler";
     REQUIRE(provider.server().error().code == Errc::unsupported);

@@ -103,7 +103,7 @@ TEST_CASE("A cut-over is waited for until it is done or called off") {
     const auto verdict = [](const std::string& state, std::string_view goal) {
         LinkView link = link_in(state);
         link.topics[0].waiting_for = "a quiet source";
-        return await_cut_over(link, {goal, {"orders"}});
+        return await_cut_over(link, {kafka::link_state_of(goal), {"orders"}});
     };
     REQUIRE(verdict("promoting", "promoted").text ==
             "0 of 1 topic done; orders waits for a quiet source");
@@ -112,10 +112,12 @@ TEST_CASE("A cut-over is waited for until it is done or called off") {
     REQUIRE(verdict("failing-over", "failed-over").kind == WaitVerdict::waiting);
     REQUIRE(verdict("failed-over", "promoted").kind == WaitVerdict::stuck);
     REQUIRE_THAT(verdict("mirroring", "promoted").text, Contains("called off"));
-    REQUIRE(await_cut_over({}, {"promoted", {"orders"}}).kind == WaitVerdict::stuck);
+    REQUIRE(await_cut_over({}, {kafka::LinkState::promoted, {"orders"}}).kind ==
+            WaitVerdict::stuck);
     LinkView stopped = link_in("promoting");
     stopped.topics[0].partitions[0].is_stopped = true;
-    REQUIRE(await_cut_over(stopped, {"promoted", {"orders"}}).kind == WaitVerdict::stuck);
+    REQUIRE(await_cut_over(stopped, {kafka::LinkState::promoted, {"orders"}}).kind ==
+            WaitVerdict::stuck);
     REQUIRE(await_topics({}, orders()).text == "0 of 1 topic created");
     REQUIRE(await_topics(link_in("mirroring"), orders()).kind == WaitVerdict::done);
 }
@@ -124,7 +126,7 @@ TEST_CASE("The promotion of a whole link covers new topics, but none that was fa
     LinkView link = link_in("promoting");
     link.topics[0].state = "failed-over";
     link.topics.push_back({.name = "new", .state = "promoting"});
-    const CutOverGoal goal{"promoted", {"orders"}, true, {"orders"}};
+    const CutOverGoal goal{kafka::LinkState::promoted, {"orders"}, true, {"orders"}};
     REQUIRE(await_cut_over(link, goal).text == "0 of 1 topic done");
     link.topics[1].state = "promoted";
     REQUIRE(await_cut_over(link, goal).kind == WaitVerdict::waiting);
