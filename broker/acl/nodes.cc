@@ -190,9 +190,10 @@ std::vector<ResourcePattern> patterns_named_by(const kafka::AclFilter& filter) {
     return patterns;
 }
 
-Result<Write> plan_write(const Edit& edit, const zk::Answer<zk::NodeData>& stored) {
+Result<Write> plan_write(const Edit& edit, const std::optional<zk::NodeData>& stored) {
+    const BytesView present = stored ? BytesView(stored->data) : BytesView();
     Write write;
-    const Entries before = TRY(decode_entries(stored.value.data));
+    const Entries before = TRY(decode_entries(present));
     for (const kafka::AclEntry& entry : before) {
         const bool goes = std::ranges::any_of(
             edit.removed, [&](const kafka::AclFilter& filter) { return filter.matches(entry); });
@@ -201,34 +202,28 @@ Result<Write> plan_write(const Edit& edit, const zk::Answer<zk::NodeData>& store
     write.entries.insert(edit.added.begin(), edit.added.end());
     const std::string path = path_of(edit.pattern);
     if (write.entries == before) {
-        if (stored.ok()) {  // the server that was read may lag behind
-            write.ops.emplace_back(zk::CheckOp{path, stored.value.stat.version});
+        if (stored) {  // the server that was read may lag behind
+            write.ops.emplace_back(zk::CheckOp{path, stored->stat.version});
         }
         return write;
     }
     Bytes data = encode_entries(write.entries);
-    if (data.size() > std::max(kNodeBytesMax, stored.value.data.size())) {
+    if (data.size() > std::max(kNodeBytesMax, present.size())) {
         return fail(Errc::too_large,
                     fmt::format("its {} ACLs would take {} bytes, and a znode holds {}",
                                 write.entries.size(), data.size(), kNodeBytesMax));
     }
-    if (!stored.ok()) {
+    if (!stored) {
         write.ops.emplace_back(zk::CreateOp{path, std::move(data), zk::open_acl()});
     } else if (write.entries.empty()) {
-        write.ops.emplace_back(zk::DeleteOp{path, stored.value.stat.version});
+        write.ops.emplace_back(zk::DeleteOp{path, stored->stat.version});
     } else {
-        write.ops.emplace_back(zk::SetDataOp{path, std::move(data), stored.value.stat.version});
+        write.ops.emplace_back(zk::SetDataOp{path, std::move(data), stored->stat.version});
     }
     write.ops.emplace_back(zk::CreateOp{
         zk::join_path(notice_folder(edit.pattern.pattern_type), kNoticePrefix),
         encode_notice(edit.pattern), zk::open_acl(), zk::CreateMode::persistent_sequential});
     return write;
-}
-
-bool is_worth_retrying(zk::ErrorCode error) {
-    using enum zk::ErrorCode;
-    return error == bad_version || error == node_exists || error == no_node ||
-           error == connection_loss || error == throttled_op;
 }
 
 }  // namespace millrace::broker::acl

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "broker/acl/authorizer.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
@@ -65,11 +66,7 @@ struct Write {
     // For one multi: the change, which fails if the znode has changed since, and its notice. Empty: there is no znode, and none is needed.
     std::vector<zk::MultiOp> ops;
 };
-// stored: ok or no_node. Errors: malformed; too_large for more than a znode holds.
-Result<Write> plan_write(const Edit& edit, const zk::Answer<zk::NodeData>& stored);
-// Whether a read or a write that failed so is worth another attempt: another writer came first, or the connection broke.
-bool is_worth_retrying(zk::ErrorCode error);
-// Attempts at one edit, as in Kafka.
-inline constexpr int kAttemptsMax = 11;
+// Errors: malformed; too_large for more than a znode holds.
+Result<Write> plan_write(const Edit& edit, const std::optional<zk::NodeData>& stored);
 
 }  // namespace millrace::broker::acl

@@ -6,15 +6,21 @@
 
 namespace millrace::broker::server {
 
-kafka::ErrorCode to_kafka(zk::ErrorCode error) {
-    if (error == zk::kRequestTooLarge) {
-        return kafka::ErrorCode::invalid_request;
+controller::Refusal to_kafka(const Status& status) {
+    if (status) {
+        return {};
     }
-    return was_lost(error) ? kafka::ErrorCode::request_timed_out
-                           : kafka::ErrorCode::unknown_server_error;
+    const zk::ErrorCode code = zk_code_of(status);
+    return {code == zk::kRequestTooLarge ? kafka::ErrorCode::invalid_request
+            : was_lost(code)             ? kafka::ErrorCode::request_timed_out
+                                         : kafka::ErrorCode::unknown_server_error,
+            code == zk::ErrorCode::ok ? status.error().message : describe(code)};
 }
 
 std::string describe(zk::ErrorCode error) {
+    if (error == zk::ErrorCode::session_expired) {
+        return "there is no session with the coordinators";
+    }
     if (error == zk::kRequestTooLarge) {
         return "the change is larger than jute.maxbuffer allows for a znode; make it smaller, or "
                "raise that limit on the coordinators and with -Djute.maxbuffer in KAFKA_OPTS of "

@@ -1,6 +1,5 @@
 #include "broker/cluster/producer_id_blocks.h"
 
-#include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 
@@ -39,63 +38,39 @@ void ProducerIdBlocks::next(std::function<void(kafka::ErrorCode, std::int64_t)> 
     }
 }
 
-// Reserves a block by compare-and-set on its znode, which brokers of every version respect.
 void ProducerIdBlocks::fetch_block() {
-    if (x_fetching_ids) {
-        return;
-    }
-    if (x_client == nullptr) {
-        serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
-        return;
-    }
-    x_fetching_ids = true;
-    x_client->get_data(
-        controller::paths::kProducerIdBlock, {}, [this](const zk::Answer<zk::NodeData>& answer) {
-            if (was_lost(answer.error)) {
-                x_fetching_ids = false;
-                fetch_block();
-                return;
-            }
-            const auto first_free = controller::first_free_producer_id(answer.value.data);
-            if (!answer.ok() || !first_free) {
-                x_fetching_ids = false;
-                serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
-                return;
-            }
-            const std::int64_t first =
-                std::max({*first_free, x_lowest_id, *first_free < kApartIdMin ? x_apart_start : 0});
-            const controller::ProducerIdBlock block{
-                .broker_id = x_broker_id,
-                .first = first,
-                .last = first + controller::kProducerIdBlockSize - 1};
-            x_client->set_data(
-                controller::paths::kProducerIdBlock, controller::encode(block),
-                answer.value.stat.version, [this, block](const zk::Answer<zk::Stat>& written) {
-                    if (written.ok()) {
-                        use_block(block.first);
-                        return;
-                    }
-                    x_fetching_ids = false;
-                    if (written.error == zk::ErrorCode::bad_version || was_lost(written.error)) {
-                        fetch_block();
-                        return;
-                    }
-                    serve_waiters(kafka::ErrorCode::coordinator_load_in_progress);
-                });
+    if (x_fetch.size() == 0) {
+        x_fetch.start(reserve_block(), [this](const Status& reserved) {
+            serve_waiters(reserved ? kafka::ErrorCode::none
+                                   : kafka::ErrorCode::coordinator_load_in_progress);
         });
+    }
 }
 
-// A restore of the coordinators would give the block out again, unless a broker remembers it.
-void ProducerIdBlocks::use_block(std::int64_t first) {
-    x_remember([this, first](bool is_valid) {
-        x_fetching_ids = false;
-        if (is_valid && first >= x_lowest_id && (x_apart_start == 0 || first >= kApartIdMin)) {
-            x_next_producer_id = first;
-            x_last_producer_id = first + controller::kProducerIdBlockSize - 1;
+// Reserves a block by compare-and-set on its znode, which brokers of every version respect.
+jobs::Job<> ProducerIdBlocks::reserve_block() {
+    const std::string path(controller::paths::kProducerIdBlock);
+    controller::ProducerIdBlock block{.broker_id = x_broker_id};
+    const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        if (!node) {
+            return fail(Errc::not_found, path + " does not exist");
         }
-        serve_waiters(is_valid ? kafka::ErrorCode::none
-                               : kafka::ErrorCode::coordinator_load_in_progress);
-    });
+        const std::int64_t first_free = TRY(controller::first_free_producer_id(node->data));
+        block.first =
+            std::max({first_free, x_lowest_id, first_free < kApartIdMin ? x_apart_start : 0});
+        block.last = block.first + controller::kProducerIdBlockSize - 1;
+        return put(path, node, controller::encode(block));
+    };
+    CO_TRY(co_await x_znodes.change(path, edit, {.is_repeatable = true}));
+    // A restore of the coordinators would give the block out again, unless a broker remembers it.
+    if (!CO_TRY(co_await jobs::Future<bool>(x_remember))) {
+        co_return fail(Errc::busy, "the session has ended");
+    }
+    if (block.first >= x_lowest_id && (x_apart_start == 0 || block.first >= kApartIdMin)) {
+        x_next_producer_id = block.first;
+        x_last_producer_id = block.last;
+    }
+    co_return {};
 }
 
 void ProducerIdBlocks::serve_waiters(kafka::ErrorCode error) {

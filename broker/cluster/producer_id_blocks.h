@@ -5,9 +5,9 @@
 #include <deque>
 #include <functional>
 
+#include "broker/cluster/znodes.h"
 #include "lib/base/random.h"
 #include "lib/kafka/error_code.h"
-#include "lib/zk/client.h"
 
 namespace millrace::broker::server {
 
@@ -16,11 +16,9 @@ class ProducerIdBlocks {
     // Stores on this broker that a block has been reserved, and tells whether it may be used.
     using Remember = std::function<void(std::function<void(bool)> then)>;
 
-    ProducerIdBlocks(std::int32_t broker_id, Remember remember)
-        : x_broker_id(broker_id), x_remember(std::move(remember)) {}
+    ProducerIdBlocks(Znodes znodes, std::int32_t broker_id, Remember remember)
+        : x_znodes(std::move(znodes)), x_broker_id(broker_id), x_remember(std::move(remember)) {}
 
-    // `client` is null while there is no session.
-    void set_client(zk::Client* client) { x_client = client; }
     // Other clusters count their ids from 0 too. From now on, this one's lie far above those, at a
     // random place (docs/decisions/0014-links-copy-bytes.md).
     void keep_apart(Random& random);
@@ -31,18 +29,18 @@ class ProducerIdBlocks {
 
  private:
     void fetch_block();
-    void use_block(std::int64_t first);
+    jobs::Job<> reserve_block();
     void serve_waiters(kafka::ErrorCode error);
 
+    Znodes x_znodes;
     std::int32_t x_broker_id;
     Remember x_remember;
-    zk::Client* x_client = nullptr;
     std::int64_t x_apart_start = 0;  // where ids go on if they are not apart yet
     std::int64_t x_lowest_id = 0;
     std::int64_t x_next_producer_id = 0;
     std::int64_t x_last_producer_id = -1;
-    bool x_fetching_ids = false;
     std::deque<std::function<void(kafka::ErrorCode, std::int64_t)>> x_id_waiters;
+    jobs::Jobs x_fetch;
 };
 
 }  // namespace millrace::broker::server

@@ -23,4 +23,13 @@ Job<> in_parallel(std::size_t count, std::size_t width, std::function<Job<>(std:
     co_return result;
 }
 
+Job<> all_of(std::vector<Future<>> calls) {
+    Status result;
+    for (Future<>& call : calls) {
+        const Status status = co_await call;
+        result = result ? status : result;
+    }
+    co_return result;
+}
+
 }  // namespace millrace::jobs

@@ -6,6 +6,10 @@ Future<> next_turn(runtime::Loop& loop) {
     return Future<>([&loop](const auto& then) { loop.post([then] { then({}); }); });
 }
 
+Future<> after(runtime::Loop& loop, Duration pause) {
+    return Future<>([&](const auto& done) { loop.run_after(pause, [done] { done({}); }); });
+}
+
 Job<> Signal::wait(Duration at_most) {
     const std::uint64_t number = ++x_count;
     const auto time_out = [this, number] {

@@ -13,6 +13,7 @@ namespace millrace::jobs {
 
 // Takes a job out of the callback of an object that the job may go on to destroy.
 Future<> next_turn(runtime::Loop& loop);
+Future<> after(runtime::Loop& loop, Duration pause);
 
 class Signal {
  public:

@@ -6,8 +6,9 @@
 #include "cli/frame/input_file.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/zk/connection/zk_requests.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
-#include "lib/kafka/acl_messages.h"
+#include "lib/kafka/admin/users.h"
 
 namespace millrace::cli {
 namespace {
@@ -21,47 +22,26 @@ class Brokers final : public AclBackend {
     explicit Brokers(std::unique_ptr<AdminSession> session) : x_session(std::move(session)) {}
 
     Status list(const AclFilter& filter, AclsByPattern& found) override {
-        const auto response = TRY(ask(kafka::to_wire_filter<kafka::DescribeAclsRequest>(filter)));
-        TRY(check_exception(response.error_code, response.error_message));
-        for (const auto& resource : response.resources) {
-            for (const auto& entry : resource.acls) {
-                found[kafka::pattern_of(resource)].insert(kafka::entry_of(entry));
-            }
+        for (const auto& [pattern, entry] : TRY(ask(admin::describe_acls(filter)))) {
+            found[pattern].insert(entry);
         }
         return {};
     }
 
     Status add(const ResourcePattern& pattern, const acl::Entries& entries) override {
-        kafka::CreateAclsRequest request;
-        for (const kafka::AclEntry& entry : entries) {
-            request.creations.push_back(kafka::to_creation({pattern, entry}));
-        }
-        for (const auto& result : TRY(ask(std::move(request))).results) {
-            TRY(check_exception(result.error_code, result.error_message));
-        }
-        return {};
+        const auto bind = [&](const auto& entry) { return kafka::AclBinding{pattern, entry}; };
+        return ask(admin::create_acls(to_vector<kafka::AclBinding>(entries, bind)));
     }
 
     Status remove(const std::vector<AclFilter>& filters) override {
-        kafka::DeleteAclsRequest request;
-        for (const AclFilter& filter : filters) {
-            request.filters.push_back(
-                kafka::to_wire_filter<kafka::DeleteAclsRequest::Filter>(filter));
-        }
-        for (const auto& result : TRY(ask(std::move(request))).filter_results) {
-            TRY(check_exception(result.error_code, result.error_message));
-            for (const auto& match : result.matching_acls) {
-                TRY(check_exception(match.error_code, match.error_message));
-            }
-        }
-        return {};
+        return ask(admin::delete_acls(filters));
     }
 
  private:
-    template <class Request>
-    Result<kafka::ResponseOf<Request>> ask(Request request) {
-        // Version 0 knows no pattern types.
-        return x_session->ask_since(1, kafka::AnyBroker{}, std::move(request));
+    template <class T>
+    Result<T> ask(admin::Call<T> call) {
+        Result<T> result = x_session->ask(std::move(call));
+        return result ? std::move(result) : as_exception(result.error());
     }
 
     std::unique_ptr<AdminSession> x_session;
@@ -147,17 +127,26 @@ class Znodes final : public AclBackend {
         return {};
     }
 
+    // Another writer came first, or the connection broke.
+    static bool is_worth_retrying(zk::ErrorCode error) {
+        using enum zk::ErrorCode;
+        return error == bad_version || error == node_exists || error == no_node ||
+               error == connection_loss || error == throttled_op;
+    }
+
     Status carry_out(const acl::Edit& edit) {
+        constexpr int kAttemptsMax = 11;  // as in Kafka
         zk::Answer<zk::MultiResults> written;
-        for (int attempt = 0; attempt < acl::kAttemptsMax; ++attempt) {
+        for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
             const zk::Answer<zk::NodeData> stored = read(edit.pattern);
             TRY(unless_missing(stored, acl::path_of(edit.pattern)));
-            const acl::Write write = TRY(in_znode(edit.pattern, acl::plan_write(edit, stored)));
+            const auto node = stored.ok() ? std::optional(stored.value) : std::nullopt;
+            const acl::Write write = TRY(in_znode(edit.pattern, acl::plan_write(edit, node)));
             if (write.ops.empty()) {
                 return {};
             }
             written = x_session.call<zk::MultiResults>(&zk::Client::multi, write.ops);
-            if (!acl::is_worth_retrying(written.error)) {
+            if (!is_worth_retrying(written.error)) {
                 break;
             }
         }

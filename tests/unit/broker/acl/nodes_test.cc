@@ -20,8 +20,8 @@ const ResourcePattern kPrefixed{ResourceType::topic, PatternType::prefixed, "t"}
 const AclEntry kAlice{"User:alice", "*", AclOperation::describe_configs, AclPermission::allow};
 const AclEntry kBob{"User:bob", "10.0.0.1", AclOperation::all, AclPermission::deny};
 
-zk::Answer<zk::NodeData> stored(const Entries& entries) {
-    return {.value = {.data = encode_entries(entries), .stat = {.version = 7}}};
+zk::NodeData stored(const Entries& entries) {
+    return {.data = encode_entries(entries), .stat = {.version = 7}};
 }
 
 std::string notice(int number) {
@@ -82,7 +82,7 @@ TEST_CASE("a name that would lead to another znode is refused") {
 
 TEST_CASE("an edit holds for the version that was read, and comes with its notice") {
     const Write created =
-        plan_write({kPrefixed, {kAlice}}, {.error = zk::ErrorCode::no_node}).value();
+        plan_write({kPrefixed, {kAlice}}, std::nullopt).value();
     REQUIRE(std::get<zk::CreateOp>(created.ops.at(0)).path == path_of(kPrefixed));
     REQUIRE(std::get<zk::CreateOp>(created.ops.at(1)).path ==
             "/kafka-acl-extended-changes/acl_changes_");
