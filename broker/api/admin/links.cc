@@ -11,7 +11,7 @@ void handle_alter_link(Services& services, kafka::AlterLinkRequest request,
         call.respond({.error_code = wire_code(kafka::ErrorCode::not_controller)});
         return;
     }
-    services.links->alter(std::move(request),
+    services.links->alter(std::move(request), call.asker(),
                           [call](kafka::AlterLinkResponse response) { call.respond(response); });
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "broker/events/event.h"
 #include "broker/replica/partition.h"
 #include "lib/kafka/links.h"
 
@@ -14,7 +15,7 @@ class Links {
     virtual ~Links() = default;
 
     // Only the controller serves these two. A callback may run inside the call.
-    virtual void alter(kafka::AlterLinkRequest request,
+    virtual void alter(kafka::AlterLinkRequest request, const events::Asker& by,
                        std::function<void(kafka::AlterLinkResponse)> then) = 0;
     virtual void describe(const kafka::DescribeLinksRequest& request,
                           std::function<void(kafka::DescribeLinksResponse)> then) = 0;

@@ -11,7 +11,7 @@ using Findings = std::vector<LinkStatus::Finding>;
 // What the status shows. Pure.
 Findings findings_in(const LinkStatus& status);
 
-// What only the source can tell. `then` is dropped if the work is destroyed before.
-void check_source(LinkContext& link, SourceWork& work, const std::function<void(Findings)>& then);
+// What only the source can tell.
+Job<Findings> check_source(LinkContext& link, SourceWork& work);
 
 }  // namespace millrace::broker::link

@@ -16,17 +16,24 @@ constexpr Duration kPollIntervalPerPartition = 500us;
 constexpr Duration kPollIntervalMax = 3500ms;  // older reports would give no lag
 constexpr Duration kHurriedPollInterval = 100ms;
 constexpr Duration kAwaitedPollInterval = 20ms;
-// The client that waits for a check has a time-out of its own.
-constexpr Duration kCheckTimeMax = 15s;
 
 }  // namespace
 
 LinkControl::LinkControl(const Parts& parts)
     : x_sources(parts.sources),
+      x_znodes(parts.znodes.as_controller()),
+      x_writer(x_znodes, parts.services),
       x_reports(parts.services, parts.peers),
       x_brokers(api::with_timeouts(parts.peers, kCommitTimeout), "link-offsets"),
-      x_controls{parts.peers.runtime, parts.services, parts.records, parts.store,
-                 parts.writer,        x_reports,      x_brokers,     parts.check_epoch_floor} {
+      x_controls{parts.peers.runtime,
+                 parts.services,
+                 parts.records,
+                 x_znodes,
+                 parts.store,
+                 x_writer,
+                 x_reports,
+                 x_brokers,
+                 parts.check_epoch_floor} {
     links_changed();
 }
 
@@ -77,7 +84,7 @@ void LinkControl::renew_secrets(const std::string& name, const LinkRecord& recor
         }
         return {};
     };
-    x_controls.store.change(edit, [name](const Status& stored) {
+    x_renewals.start(x_controls.change_links(edit), [name](const Status& stored) {
         if (stored) {
             log_info("link",
                      "the secrets of the link {} are stored under password.encoder.secret now",
@@ -108,7 +115,7 @@ void LinkControl::poll() {
     const auto take = [this, waiting = std::exchange(x_waiting, {})] {
         follow_links();
         for (const auto& then : waiting) {
-            then();
+            then({});
         }
         bool is_changing = false;
         for (auto& [name, running] : x_running) {
@@ -132,9 +139,9 @@ void LinkControl::poll() {
     }
 }
 
-void LinkControl::with_reports(std::function<void()> then) {
-    x_waiting.push_back(std::move(then));
+Future<> LinkControl::next_reports() {
     poll_in({});
+    return Future<>([this](const auto& done) { x_waiting.emplace_back(done); });
 }
 
 Result<LinkRunner*> LinkControl::runner_of(const std::string& name) const {
@@ -145,23 +152,19 @@ Result<LinkRunner*> LinkControl::runner_of(const std::string& name) const {
     return found->second.runner.get();
 }
 
-void LinkControl::alter(const kafka::AlterLinkRequest& request, const Outcome& then) {
+OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
     const auto action = static_cast<kafka::LinkAction>(request.action);
     if (action == kafka::LinkAction::create || action == kafka::LinkAction::update) {
-        x_setup.run(request, then);
-        return;
+        co_return co_await x_setup.run(request, by);
     }
-    const Outcome finish = x_life.guard([this, name = request.name, then](const auto& outcome) {
-        if (const auto runner = runner_of(name); runner && outcome) {
-            (*runner)->hurry();
-        }
-        poll_in({});
-        then(outcome);
-    });
-    with_reports([this, request, finish] {
-        const auto runner = runner_of(request.name);
-        runner ? carry_out((*runner)->context(), request, finish) : finish(fail(runner.error()));
-    });
+    CO_TRY(co_await next_reports());
+    const LinkContext& link = CO_TRY(runner_of(request.name))->context();
+    auto outcome = co_await carry_out(link, request, by);
+    if (const auto runner = runner_of(request.name); runner && outcome) {
+        (*runner)->hurry();
+    }
+    poll_in({});
+    co_return outcome;
 }
 
 std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
@@ -173,46 +176,34 @@ std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
     return links;
 }
 
-void LinkControl::describe(const kafka::DescribeLinksRequest& request,
-                           const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
-    with_reports([this, request, then] {
-        const auto named = runner_of(request.name);
-        if (!request.name.empty() && !named) {
-            then(fail(named.error()));
-            return;
-        }
-        std::vector<LinkStatus> links = named
-                                            ? std::vector{(*named)->status(request.with_partitions)}
-                                            : snapshot(request.with_partitions);
-        request.with_check ? add_findings(std::move(links), then) : then(std::move(links));
-    });
+Job<std::vector<LinkStatus>> LinkControl::describe(kafka::DescribeLinksRequest request) {
+    CO_TRY(co_await next_reports());
+    const LinkRunner* named = request.name.empty() ? nullptr : CO_TRY(runner_of(request.name));
+    std::vector<LinkStatus> links = named == nullptr
+                                        ? snapshot(request.with_partitions)
+                                        : std::vector{named->status(request.with_partitions)};
+    if (request.with_check) {
+        CO_TRY(co_await add_findings(links));
+    }
+    co_return links;
 }
 
-void LinkControl::add_findings(std::vector<LinkStatus> links,
-                               const std::function<void(Result<std::vector<LinkStatus>>)>& then) {
-    const auto all = std::make_shared<std::vector<LinkStatus>>(std::move(links));
-    runtime::Loop& loop = x_controls.runtime.loop;
-    runtime::CountDown checks;
-    for (LinkStatus& link : *all) {
+Job<> LinkControl::add_findings(std::vector<LinkStatus>& links) {
+    std::vector<std::pair<Findings*, Future<Findings>>> checks;
+    for (LinkStatus& link : links) {
         link.findings = findings_in(link);
-        const auto done = std::make_shared<std::function<void()>>(checks.add());
-        const auto take = [all, &link, done](const Findings& findings) {
-            if (*done) {
-                link.findings.insert(link.findings.end(), findings.begin(), findings.end());
-                std::exchange(*done, nullptr)();
-            }
-        };
-        if (has_ended(link.state)) {
-            take({});
-            continue;
+        if (!has_ended(link.state)) {
+            checks.emplace_back(&link.findings, x_running.at(link.name).runner->check());
         }
-        loop.run_after(kCheckTimeMax, x_life.guard([take] {
-            take({{"source", true,
-                   fmt::format("the source has not answered within {} s", kCheckTimeMax / 1s)}});
-        }));
-        (*runner_of(link.name))->check(take);
     }
-    std::move(checks).wait([all, then] { then(std::move(*all)); });
+    for (auto& [findings, check] : checks) {
+        if (const Result<Findings> found = co_await check) {
+            findings->insert(findings->end(), found->begin(), found->end());
+        } else {
+            findings->push_back({"source", true, found.error().message});
+        }
+    }
+    co_return {};
 }
 
 }  // namespace millrace::broker::link

@@ -19,7 +19,7 @@ class LinkControl {
         api::Services& services;
         const mirror::MirrorRecords& records;
         LinkStore& store;
-        MirrorWriter& writer;
+        const Znodes& znodes;
         const LinkSources& sources;
         std::function<void(const std::string& topic)> check_epoch_floor;
     };
@@ -30,10 +30,9 @@ class LinkControl {
     LinkControl& operator=(const LinkControl&) = delete;
 
     void links_changed();
-    // Both drop `then` if this object is destroyed before.
-    void alter(const kafka::AlterLinkRequest& request, const Outcome& then);
-    void describe(const kafka::DescribeLinksRequest& request,
-                  const std::function<void(Result<std::vector<LinkStatus>>)>& then);
+    bool is_deposed() const { return x_znodes.is_deposed(); }
+    OrderJob alter(kafka::AlterLinkRequest request, events::Asker by);
+    Job<std::vector<LinkStatus>> describe(kafka::DescribeLinksRequest request);
     std::vector<LinkStatus> snapshot(bool with_partitions) const;
 
  private:
@@ -46,23 +45,25 @@ class LinkControl {
     void renew_secrets(const std::string& name, const LinkRecord& record);
     void poll_in(Duration pause);
     void poll();
-    // Runs `then` once the brokers have reported.
-    void with_reports(std::function<void()> then);
+    // Ends once the brokers have reported, before the runners act on the reports.
+    Future<> next_reports();
     Result<LinkRunner*> runner_of(const std::string& name) const;
-    void add_findings(std::vector<LinkStatus> links,
-                      const std::function<void(Result<std::vector<LinkStatus>>)>& then);
+    Job<> add_findings(std::vector<LinkStatus>& links);
 
     const LinkSources& x_sources;
+    Znodes x_znodes;
+    MirrorWriter x_writer;
     MirrorReports x_reports;
     api::BrokerClients x_brokers;
     Controls x_controls;
     LinkSetup x_setup{x_controls};
     std::map<std::string, Running> x_running;
-    std::vector<std::function<void()>> x_waiting;  // for the next reports
+    std::vector<std::function<void(Status)>> x_waiting;  // for the next reports
     bool x_is_polling = false;
     Instant x_polled_at{};
     Instant x_poll_due{Duration::max()};
     runtime::TimerId x_timer = runtime::TimerId::none;
+    jobs::Jobs x_renewals;
     runtime::Life x_life;
 };
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/link/copy/chore.h"
+#include <array>
 #include "broker/link/model/topic_status.h"
 
 namespace millrace::broker::link {
@@ -214,81 +214,105 @@ Result<OrderPlan> plan_order(const LinkContext& link, const kafka::AlterLinkRequ
                                         : refuse_order("this release does not know the action");
 }
 
-void delete_link(LinkStore& store, const std::string& name, const Done& then) {
-    Steps removals;
-    store.write_made(name, MadeKind::acls, {}, removals.add());
-    store.write_made(name, MadeKind::quotas, {}, removals.add());
-    std::move(removals).wait([&store, name, then](const Status& removed) {
-        const auto erase = [name](LinkRecords& links) {
-            links.erase(name);
-            return Status();
-        };
-        removed ? store.change(erase, then) : then(removed);
-    });
+// The order has been checked.
+events::Event event_of(const kafka::AlterLinkRequest& request, const events::Asker& by) {
+    using Words = std::pair<std::string_view, const char*>;
+    constexpr std::array<Words, 5> kFromPause{{{"link_paused", "paused"},
+                                               {"link_resumed", "resumed"},
+                                               {"link_promotion", "a promotion is ordered"},
+                                               {"link_failover", "a failover is ordered"},
+                                               {"link_deleted", "deleted"}}};
+    constexpr std::array kRemedies{"", " with --set-aside-tail", " with --skip-lost",
+                                   " with --accept-gaps", " with --copy-anew"};
+    const auto [kind, what] = kFromPause.at(
+        static_cast<std::size_t>(request.action - std::to_underlying(LinkAction::pause)));
+    events::Event event{{kind, "link", LogLevel::info, events::Weight::audit},
+                        events::of_cluster("link " + request.name),
+                        what,
+                        "",
+                        "",
+                        by};
+    if (request.action == std::to_underlying(LinkAction::resume)) {
+        event.what += kRemedies.at(static_cast<std::uint8_t>(request.remedy));
+    }
+    return event;
+}
+
+// Returns whether the record has changed.
+Job<bool> change_link(const Controls& controls, const std::string& name, const OrderPlan& plan) {
+    bool has_changed = false;
+    const auto edit = [&](LinkRecords& links) -> Status {
+        const auto found = links.find(name);
+        if (found == links.end()) {
+            return fail(Errc::not_found, fmt::format("there is no link {}", name));
+        }
+        const LinkRecord before = found->second;
+        plan.change_link(found->second);
+        has_changed = found->second != before;
+        return {};
+    };
+    if (plan.change_link) {
+        CO_TRY(co_await controls.change_links(edit));
+    }
+    co_return has_changed;
 }
 
 // An order that meets a changed record is repeated by the client.
-void change_topics(LinkStore& store, MirrorWriter& writer, api::Cluster& cluster,
-                   const std::string& name, const OrderPlan& plan, const Done& then) {
-    Steps changes;
+Job<> change_topics(const Controls& controls, const OrderPlan& plan, events::Event event) {
+    std::vector<Future<>> writes;
+    writes.reserve(plan.writes.size());
     for (const MirrorWriter::Change& write : plan.writes) {
-        writer.write(write, [done = changes.add()](const Status& written) {
-            done(written || written.error().code != Errc::conflict
-                     ? written
-                     : fail(Errc::busy, written.error().message));
-        });
+        writes.push_back(controls.writer.write(write));
     }
-    if (!plan.deleted_topics.empty()) {
-        cluster.delete_topics(plan.deleted_topics, 0, [done = changes.add()](const auto& outcomes) {
-            const auto failed = std::ranges::find_if(
-                outcomes, [](const auto& one) { return one.error != kafka::ErrorCode::none; });
-            done(failed == outcomes.end()
-                     ? Status()
-                     : check_code(std::to_underlying(failed->error), failed->message));
-        });
+    Future<std::vector<api::TopicOutcome>> deleting([&](const auto& done) {
+        plan.deleted_topics.empty()
+            ? done({})
+            : controls.services.cluster.delete_topics(plan.deleted_topics, 0, done, event.by);
+    });
+    event.what = fmt::format("{} for the {}", event.what, event.subject.name);
+    Status status;
+    for (std::size_t i = 0; i < writes.size(); ++i) {
+        const Status written = co_await writes[i];
+        if (written && !plan.deletes_link) {
+            event.subject = events::of_topic(plan.writes[i].topic);
+            controls.services.events.emit(event);
+        }
+        status = status ? written : status;
     }
-    std::move(changes).wait(
-        [&store, name, deletes = plan.deletes_link, then](const Status& changed) {
-            changed&& deletes ? delete_link(store, name, then) : then(changed);
-        });
+    const auto deleted = CO_TRY(co_await deleting);
+    for (const api::TopicOutcome& outcome : deleted) {
+        CO_TRY(check_code(std::to_underlying(outcome.error), outcome.message));
+    }
+    co_return status || status.error().code != Errc::conflict
+        ? status
+        : fail(Errc::busy, status.error().message);
 }
 
 }  // namespace
 
-void carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
-               const Outcome& then) {
-    Result<OrderPlan> plan = plan_order(link, request);
-    if (plan && !plan->deleted_topics.empty() &&
-        !link.controls.services.config.values().delete_topics) {
-        plan = refuse_order("a topic cannot be copied anew while delete.topic.enable is false");
-    }
-    if (!plan) {
-        then(fail(plan.error()));
-        return;
-    }
-    const Done finish = [then, concerned = plan->concerned](const Status& status) {
-        then(status ? Result<std::vector<std::string>>(concerned) : fail(status.error()));
-    };
+OrderJob carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
+                   const events::Asker& by) {
     const Controls& controls = link.controls;
-    const Done go_on = [&store = controls.store, &writer = controls.writer,
-                        &cluster = controls.services.cluster, name = link.name, plan = *plan,
-                        finish](const Status& stored) {
-        stored ? change_topics(store, writer, cluster, name, plan, finish) : finish(stored);
-    };
-    if (!plan->change_link) {
-        go_on({});
-        return;
+    const OrderPlan plan = CO_TRY(plan_order(link, request));
+    if (!plan.deleted_topics.empty() && !controls.services.config.values().delete_topics) {
+        co_return refuse_order("a topic cannot be copied anew while delete.topic.enable is false");
     }
-    controls.store.change(
-        [name = link.name, change = plan->change_link](LinkRecords& links) -> Status {
-            const auto found = links.find(name);
-            if (found == links.end()) {
-                return fail(Errc::not_found, fmt::format("there is no link {}", name));
-            }
-            change(found->second);
-            return {};
-        },
-        go_on);
+    const events::Event event = event_of(request, by);
+    const bool has_changed = CO_TRY(co_await change_link(controls, request.name, plan));
+    if (has_changed && !plan.deletes_link) {
+        controls.services.events.emit(event);
+    }
+    CO_TRY(co_await change_topics(controls, plan, event));
+    if (plan.deletes_link) {
+        CO_TRY(co_await write_made(controls.znodes, request.name, MadeKind::acls, {}));
+        CO_TRY(co_await write_made(controls.znodes, request.name, MadeKind::quotas, {}));
+        CO_TRY(co_await controls.change_links([&](LinkRecords& links) {
+            links.erase(request.name);
+            return Status();
+        }));
+        controls.services.events.emit(event);
+    }
+    co_return plan.concerned;
 }
 
 }  // namespace millrace::broker::link

@@ -5,8 +5,8 @@
 
 namespace millrace::broker::link {
 
-// The reports must be recent. Nothing of the context is used after the call has returned.
-void carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
-               const Outcome& then);
+// The reports must be recent. Nothing of the context is used once the job has waited.
+OrderJob carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
+                   const events::Asker& by);
 
 }  // namespace millrace::broker::link

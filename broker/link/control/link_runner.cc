@@ -1,8 +1,7 @@
 #include "broker/link/control/link_runner.h"
 
+#include <fmt/format.h>
 #include <algorithm>
-
-#include "lib/base/limited_log.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -13,20 +12,8 @@ constexpr Duration kSampleInterval = 1s;
 constexpr std::size_t kSamplesMax = 6;
 constexpr Duration kNoticeTimeMax = 5s;
 constexpr std::size_t kMissedMax = 16;  // topics that are watched at one time
-
-void log_change(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
-    for (const auto& [index, stop] : next.stops) {
-        if (!topic.record->stops.contains(index)) {
-            log_error("link", "{}-{} has stopped. {}", topic.name, index,
-                      describe_stop(next.link, topic.name, stop));
-        }
-    }
-    if (next.phase == Phase::promoted && topic.record->phase != Phase::promoted) {
-        log_info("link", "the topic {} of the link {} is {}; {} transactions were aborted",
-                 topic.name, next.link, next.is_failover ? "failed over" : "promoted",
-                 next.aborted_count);
-    }
-}
+// The client that waits for a check has a time-out of its own.
+constexpr Duration kCheckTimeMax = 15s;
 
 }  // namespace
 
@@ -67,17 +54,7 @@ NextRecord LinkRunner::next_record(const MirrorTopic& topic, const TopicFacts& f
 
 // A write that fails is decided anew in the next step.
 void LinkRunner::write(const MirrorTopic& topic, const mirror::MirrorRecord& next) {
-    x_link.controls.writer.write(
-        {topic.name, topic.record->revision, next},
-        [topic, next, &loop = x_link.controls.runtime.loop](const Status& written) {
-            if (written) {
-                log_change(topic, next);
-            } else if (written.error().code != Errc::conflict) {
-                log_limited(LogLevel::warning, "link", loop.now(),
-                            "cannot store the state of the mirror topic {}: {}", topic.name,
-                            written.error().message);
-            }
-        });
+    (void)x_link.controls.writer.write({topic.name, topic.record->revision, next});
 }
 
 // A broker misses a record if its notice is deleted too early, as by a broker with a wrong clock.
@@ -136,24 +113,23 @@ bool LinkRunner::step() {
             is_changing = true;
         }
     }
-    if (!endings.empty() && !x_is_lowering) {
-        end_phases(std::move(endings), limits);
+    if (!endings.empty() && x_lowering.size() == 0) {
+        x_lowering.start(end_phases(std::move(endings), std::move(limits)),
+                         [this](const Status& ended) {
+                             x_lowering_problem = ended ? "" : ended.error().message;
+                         });
     }
     take_sample();
     return is_changing;
 }
 
-void LinkRunner::end_phases(std::vector<Ending> endings,
-                            const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits) {
-    x_is_lowering = true;
-    lower_group_offsets(x_link.controls, limits,
-                        x_life.guard([this, endings = std::move(endings)](const Status& lowered) {
-                            x_is_lowering = false;
-                            x_lowering_problem = lowered ? "" : lowered.error().message;
-                            for (const Ending& ending : lowered ? endings : std::vector<Ending>()) {
-                                write(ending.topic, ending.next);
-                            }
-                        }));
+Job<> LinkRunner::end_phases(std::vector<Ending> endings,
+                             std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits) {
+    CO_TRY(co_await lower_group_offsets(x_link.controls, limits));
+    for (const Ending& ending : endings) {
+        write(ending.topic, ending.next);
+    }
+    co_return {};
 }
 
 // The lag of a link that copies nothing is not needed, and costs time for each partition.
@@ -221,12 +197,22 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
     return status;
 }
 
-void LinkRunner::check(const std::function<void(Findings)>& then) {
-    if (x_work == nullptr) {
-        then({{"source", true, x_source_problem}});
-    } else {
-        check_source(x_link, *x_work, then);
-    }
+Future<Findings> LinkRunner::check() {
+    return Future<Findings>([this](const auto& done) {
+        if (x_work == nullptr) {
+            done(fail(Errc::invalid_argument, x_source_problem));
+            return;
+        }
+        runtime::Loop& loop = x_link.controls.runtime.loop;
+        const runtime::TimerId timer = loop.run_after(kCheckTimeMax, [done] {
+            done(fail(Errc::timed_out,
+                      fmt::format("the source has not answered within {} s", kCheckTimeMax / 1s)));
+        });
+        x_checks.start(check_source(x_link, *x_work), [&loop, timer, done](Result<Findings> found) {
+            loop.cancel(timer);
+            done(std::move(found));
+        });
+    });
 }
 
 }  // namespace millrace::broker::link

@@ -20,8 +20,8 @@ class LinkRunner {
     void hurry();
 
     LinkStatus status(bool with_partitions) const;
-    // Lists what only the source can tell. `then` is dropped if the runner is destroyed before.
-    void check(const std::function<void(Findings)>& then);
+    // Lists what only the source can tell. It ends in time even if the runner is destroyed.
+    Future<Findings> check();
     const LinkContext& context() const { return x_link; }
 
  private:
@@ -37,20 +37,20 @@ class LinkRunner {
 
     NextRecord next_record(const MirrorTopic& topic, const TopicFacts& facts) const;
     void write(const MirrorTopic& topic, const mirror::MirrorRecord& next);
-    void end_phases(std::vector<Ending> endings,
-                    const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits);
+    Job<> end_phases(std::vector<Ending> endings,
+                     std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits);
     bool is_missed(const MirrorTopic& topic);
     void take_sample();
 
     LinkContext x_link;
     std::string x_source_problem;        // why there is no work
     std::unique_ptr<SourceWork> x_work;  // null without a usable source
-    bool x_is_lowering = false;
     std::string x_lowering_problem;
     // The revision that a broker lacks, by topic, and since when it does.
     std::map<std::string, std::pair<std::int64_t, Instant>> x_missed;
     std::deque<Sample> x_samples;  // of the last few seconds
-    runtime::Life x_life;
+    jobs::Jobs x_lowering;
+    jobs::Jobs x_checks;
 };
 
 }  // namespace millrace::broker::link

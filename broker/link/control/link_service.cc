@@ -31,7 +31,7 @@ Response refusal_for(const Error& error) {
 
 class BrokerLinks final : public LinkService {
  public:
-    BrokerLinks(const api::Peers& peers, api::Services& services, Hooks hooks)
+    BrokerLinks(const api::Peers& peers, api::Services& services, const Znodes& znodes, Hooks hooks)
         : x_peers(peers),
           x_services(services),
           x_hooks(std::move(hooks)),
@@ -39,8 +39,8 @@ class BrokerLinks final : public LinkService {
                     [&services](const std::string& topic) {
                         return services.metadata.partition_count(topic);
                     }),
-          x_store([this] { links_changed(); }),
-          x_writer(x_store, services.cluster),
+          x_znodes(znodes),
+          x_store(znodes, links_format(), [this] { links_changed(); }),
           x_sources(peers.runtime, services.config,
                     [this](const std::string& name) { source_changed(name); }) {
         services.features.add(
@@ -48,22 +48,24 @@ class BrokerLinks final : public LinkService {
              .report = [this](kafka::Dependents& out) { report_dependents(out); }});
     }
 
-    void attach(zk::Client& client, server::CoordinatorReads& reads) override {
-        x_store.attach(client, reads);
-    }
+    void attach() override { x_store.attach(); }
     void detach() override {
         resign();
         x_store.detach();
     }
     void stop() override {
         x_is_stopped = true;
-        detach();
         x_mirrors.stop();
     }
 
     void controller_changed() override {
-        if (x_control != nullptr ? !can_manage() : !x_store.links().empty()) {
-            x_services.loop.post(x_life.guard([this] { (void)control(); }));
+        if (x_control != nullptr ? !can_manage() : !x_store.value().empty()) {
+            x_services.loop.post(x_life.guard([this] {
+                if (!can_manage()) {
+                    resign();
+                }
+                (void)control();
+            }));
         }
     }
 
@@ -124,26 +126,16 @@ class BrokerLinks final : public LinkService {
         return response;
     }
 
-    void alter(kafka::AlterLinkRequest request,
+    void alter(kafka::AlterLinkRequest request, const events::Asker& by,
                std::function<void(kafka::AlterLinkResponse)> then) override {
-        using Topics = std::vector<std::string>;
-        const auto answer = open_request<Topics>([then](Result<Topics> topics) {
-            then(topics ? kafka::AlterLinkResponse{.topics = *std::move(topics)}
-                        : refusal_for<kafka::AlterLinkResponse>(topics.error()));
-        });
-        const Result<LinkControl*> found = control();
-        found ? (*found)->alter(request, answer) : answer(fail(found.error()));
+        serve([&](LinkControl& links) { return links.alter(std::move(request), by); },
+              &kafka::AlterLinkResponse::topics, then);
     }
 
     void describe(const kafka::DescribeLinksRequest& request,
                   std::function<void(kafka::DescribeLinksResponse)> then) override {
-        using Statuses = std::vector<LinkStatus>;
-        const auto answer = open_request<Statuses>([then](Result<Statuses> links) {
-            then(links ? kafka::DescribeLinksResponse{.links = *std::move(links)}
-                       : refusal_for<kafka::DescribeLinksResponse>(links.error()));
-        });
-        const Result<LinkControl*> found = control();
-        found ? (*found)->describe(request, answer) : answer(fail(found.error()));
+        serve([&](LinkControl& links) { return links.describe(request); },
+              &kafka::DescribeLinksResponse::links, then);
     }
 
     std::vector<LinkStatus> snapshot(bool with_partitions) const override {
@@ -158,53 +150,61 @@ class BrokerLinks final : public LinkService {
         return found == config.end() ? nullptr : &found->second;
     }
 
-    // A controller that did not know all topics would create them again, or end a cut-over without them.
     bool can_manage() const {
-        return !x_is_stopped && x_store.client() != nullptr && x_services.cluster.is_controller() &&
-               x_services.metadata.has_all_topics() &&
-               x_services.metadata.controller_id() == x_services.broker_id;
+        return !x_is_stopped && x_store.is_attached() &&
+               server::is_informed_controller(x_services) &&
+               (x_control == nullptr || !x_control->is_deposed());
     }
 
+    // It may run inside a job of the links, so it resigns in a later turn.
     Result<LinkControl*> control() {
         if (!can_manage()) {
-            resign();
+            controller_changed();
             return fail(Errc::shutting_down, "this broker is not the controller");
         }
         TRY(Status(x_store.status()));
-        if (x_open.size() > kOpenRequestsMax) {
+        if (x_open.size() >= kOpenRequestsMax) {
             return fail(Errc::busy, "too many requests about links are waiting");
         }
         if (x_control == nullptr) {
             x_control = std::make_unique<LinkControl>(
-                LinkControl::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_writer,
+                LinkControl::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_znodes,
                                    x_sources, x_hooks.check_epoch_floor});
         }
         return x_control.get();
     }
 
     void resign() {
+        x_jobs.clear();
         x_control.reset();
         for (const auto& [number, refuse] : std::exchange(x_open, {})) {
             refuse({Errc::shutting_down, "this broker is no longer the controller"});
         }
     }
 
-    // Returns a callback that passes the first result on. resign answers what LinkControl has dropped.
-    template <class T>
-    std::function<void(Result<T>)> open_request(const std::function<void(Result<T>)>& then) {
-        x_open[++x_requests] = [then](const Error& why) { then(fail(why)); };
-        return x_life.guard([this, number = x_requests, then](Result<T> result) {
-            if (x_open.erase(number) > 0) {
-                then(std::move(result));
-            }
+    // Puts the result of a job into a field of the response. resign answers if it ends the job.
+    template <class Response, class T>
+    void serve(const auto& make_job, T Response::* field,
+               const std::function<void(Response)>& then) {
+        const Result<LinkControl*> found = control();
+        if (!found) {
+            then(refusal_for<Response>(found.error()));
+            return;
+        }
+        x_open[++x_requests] = [then](const Error& why) { then(refusal_for<Response>(why)); };
+        x_jobs.start(make_job(**found), [this, number = x_requests, field, then](Result<T> result) {
+            x_open.erase(number);
+            Response response = result ? Response() : refusal_for<Response>(result.error());
+            response.*field = std::move(result).value_or(T());
+            then(std::move(response));
         });
     }
 
     void links_changed() {
-        if (x_store.is_used()) {
+        if (x_store.has_existed()) {
             x_hooks.on_used();
         }
-        x_sources.follow(x_store.links());
+        x_sources.follow(x_store.value());
         if (x_control != nullptr) {
             x_control->links_changed();
         }
@@ -231,11 +231,11 @@ class BrokerLinks final : public LinkService {
         if (!x_store.status()) {
             out.unknown.add(x_store.status().error().message);
         }
-        for (const auto& [name, link] : x_store.links()) {
+        for (const auto& [name, link] : x_store.value()) {
             out.clients.add(fmt::format("the link {} exists", name));
         }
         for (const auto& [topic, record] : x_mirrors.records()) {
-            if (!x_store.links().contains(record->link) && stored_record(topic) != nullptr) {
+            if (!x_store.value().contains(record->link) && stored_record(topic) != nullptr) {
                 out.clients.add(
                     fmt::format("the topic {} belongs to the link {}, which is gone; "
                                 "create that link again, or delete the topic",
@@ -248,12 +248,13 @@ class BrokerLinks final : public LinkService {
     api::Services& x_services;
     Hooks x_hooks;
     mirror::MirrorSet x_mirrors;
+    Znodes x_znodes;
     LinkStore x_store;
-    MirrorWriter x_writer;
     LinkSources x_sources;
     std::unique_ptr<LinkControl> x_control;  // null unless this broker is the controller
     std::map<std::uint64_t, std::function<void(const Error&)>> x_open;  // requests, by their number
     std::uint64_t x_requests = 0;
+    jobs::Jobs x_jobs;
     bool x_is_stopped = false;
     runtime::Life x_life;
 };
@@ -261,8 +262,8 @@ class BrokerLinks final : public LinkService {
 }  // namespace
 
 std::unique_ptr<LinkService> LinkService::make(const api::Peers& peers, api::Services& services,
-                                               Hooks hooks) {
-    return std::make_unique<BrokerLinks>(peers, services, std::move(hooks));
+                                               const Znodes& znodes, Hooks hooks) {
+    return std::make_unique<BrokerLinks>(peers, services, znodes, std::move(hooks));
 }
 
 }  // namespace millrace::broker::link

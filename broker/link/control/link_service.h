@@ -8,12 +8,12 @@
 
 #include "broker/api/call/links.h"
 #include "broker/api/call/services.h"
-#include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/node_feature.h"
 #include "broker/drivers/broker_clients.h"
 
 namespace millrace::broker::link {
 
-class LinkService : public api::Links {
+class LinkService : public api::Links, public server::NodeFeature {
  public:
     struct Hooks {
         // Makes the controller compare a topic's floor of leader epochs with the one that it knows.
@@ -24,19 +24,12 @@ class LinkService : public api::Links {
 
     // The services outlive the result.
     static std::unique_ptr<LinkService> make(const api::Peers& peers, api::Services& services,
-                                             Hooks hooks);
+                                             const server::Znodes& znodes, Hooks hooks);
 
-    // Both references stay valid until detach.
-    virtual void attach(zk::Client& client, server::CoordinatorReads& reads) = 0;
-    virtual void detach() = 0;
-    // This broker may have become the controller, or ceased to be it.
-    virtual void controller_changed() = 0;
     // The settings of a topic have been read. apply gives them to its logs, which need role_of.
     virtual void settings_changed(const std::string& topic, const std::function<void()>& apply) = 0;
     virtual log::MirrorRole role_of(const std::string& topic) const = 0;
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
-    // Nothing is fetched or written any more: the logs are about to be closed.
-    virtual void stop() = 0;
 };
 
 }  // namespace millrace::broker::link

@@ -4,19 +4,23 @@
 
 #include <algorithm>
 
+#include "broker/link/control/link_room.h"
 #include "broker/link/model/source_access.h"
 #include "broker/link/model/topic_status.h"
-#include "lib/base/log.h"
+#include "lib/base/collections.h"
+#include "lib/jobs/signal.h"
 
 namespace millrace::broker::link {
 namespace {
 
 constexpr std::size_t kLinksMax = 32;
-constexpr std::size_t kTrialsMax = 8;
 constexpr std::size_t kUpstreamMax = 64;
 constexpr std::size_t kClusterIdBytesMax = 256;
 // The client that waits for the answer has a time-out of its own.
 constexpr Duration kTrialTimeout = 8s;
+
+constexpr events::Kind kLinkCreated{"link_created", "link", LogLevel::info, events::Weight::audit};
+constexpr events::Kind kLinkUpdated{"link_updated", "link", LogLevel::info, events::Weight::audit};
 
 std::unexpected<Error> refuse_link(std::string why) {
     return fail(Errc::invalid_argument, std::move(why));
@@ -36,11 +40,9 @@ struct LinkSetup::Trial {
     SettingMap plain;
     LinkSettings settings;
     LinkRecord record = {};
-    Outcome then = nullptr;
     std::unique_ptr<mirror::SourceClient> client = nullptr;
     mirror::SourceMetadata source = {};
     std::vector<std::string> topics = {};
-    runtime::Life life = {};
 };
 
 Result<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
@@ -56,8 +58,8 @@ Result<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
     const settings::BrokerConfig& config = x_controls.services.config;
     TRY(check_reaches_no_file(plain, config.values().link_keytab_dir));
     const bool is_update = request.action == std::to_underlying(kafka::LinkAction::update);
-    const auto present = x_controls.store.links().find(request.name);
-    const bool exists = present != x_controls.store.links().end();
+    const auto present = x_controls.store.value().find(request.name);
+    const bool exists = present != x_controls.store.value().end();
     if (is_update && !exists) {
         return fail(Errc::not_found, fmt::format("there is no link {}", request.name));
     }
@@ -72,7 +74,7 @@ Result<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
                             ? " and has ended; delete it first, or choose another name"
                             : " with other settings; millrace link update changes them"));
     }
-    if (x_trials.size() >= kTrialsMax) {
+    if (!x_trials.is_free()) {
         return fail(Errc::busy, "too many links are being tried at this time");
     }
     LinkRecord record{.settings = TRY(encrypt_secrets(config.in_force(), plain))};
@@ -80,61 +82,49 @@ Result<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
                                    std::move(record));
 }
 
-void LinkSetup::run(const kafka::AlterLinkRequest& request, const Outcome& then) {
-    auto prepared = prepare(request);
-    if (!prepared) {
-        then(fail(prepared.error()));
-        return;
+OrderJob LinkSetup::run(const kafka::AlterLinkRequest& request, const events::Asker& by) {
+    const std::unique_ptr<Trial> trial = CO_TRY(prepare(request));
+    if (trial == nullptr) {
+        const std::vector<MirrorTopic> topics = topics_of(x_controls, request.name);
+        co_return to_vector<std::string>(topics, &MirrorTopic::name);
     }
-    if (*prepared == nullptr) {
-        std::vector<std::string> names;
-        for (const MirrorTopic& topic : topics_of(x_controls, request.name)) {
-            names.push_back(topic.name);
-        }
-        then(names);
-        return;
+    const auto turn = co_await x_trials.take();
+    const Status fits = co_await ask_source(*trial);
+    CO_TRY(co_await jobs::next_turn(x_controls.runtime.loop));  // the trial's client may be calling
+    if (!fits) {
+        co_return refuse_link(fits.error().message);
     }
-    Trial& trial = **prepared;
-    trial.then = then;
-    x_trials.emplace(&trial, std::move(*prepared));
-    open_source(x_controls.runtime, x_controls.services.config, trial.plain, "",
-                trial.life.guard([this, &trial](const Result<mirror::Source>& source) {
-                    source ? ask_source(trial, *source)
-                           : finish(trial, refuse_link(source.error().message));
-                }));
+    CO_TRY(co_await store(*trial));
+    x_controls.services.events.emit({trial->is_update ? kLinkUpdated : kLinkCreated,
+                                     events::of_cluster("link " + trial->name),
+                                     trial->is_update ? "its settings are replaced" : "created",
+                                     fmt::format("it copies {} topics from the cluster {}",
+                                                 trial->topics.size(), trial->source.cluster_id),
+                                     "", by});
+    co_return trial->topics;
 }
 
-void LinkSetup::ask_source(Trial& trial, const mirror::Source& source) {
+Job<> LinkSetup::ask_source(Trial& trial) const {
+    const mirror::Source source = CO_TRY(co_await Future<mirror::Source>([&](const auto& done) {
+        open_source(x_controls.runtime, x_controls.services.config, trial.plain, "", done);
+    }));
     kafka::ClientOptions options = source.client;
     options.connect_timeout = std::min(options.connect_timeout, kTrialTimeout);
     options.request_timeout = std::min(options.request_timeout, kTrialTimeout);
     trial.client =
         std::make_unique<mirror::SourceClient>(x_controls.runtime, source.bootstrap, options);
-    const auto take_links = [this, &trial](const Result<SourceLinks>& links) {
-        if (const Status fits = links ? judge(trial, *links) : refuse_link(links.error().message);
-            !fits) {
-            finish(trial, fits);
-            return;
-        }
-        // The level may have been raised a moment ago.
-        x_controls.services.cluster.catch_up_configs(
-            trial.life.guard([this, &trial] { store(trial); }));
-    };
-    trial.client->ask_metadata(std::nullopt, [this, &trial, take_links](const auto& metadata) {
-        if (!metadata) {
-            finish(trial, refuse_link(fmt::format("cannot use the source {}: {}",
-                                                  trial.settings.source.front().to_string(),
-                                                  metadata.error().message)));
-        } else if (metadata->cluster_id == x_controls.services.cluster_id) {
-            finish(trial,
-                   refuse_link(fmt::format("the source is this cluster itself: both have the "
-                                           "cluster id {}",
-                                           metadata->cluster_id)));
-        } else {
-            trial.source = *metadata;
-            ask_source_links(*trial.client, trial.settings.is_reverse, take_links);
-        }
-    });
+    auto metadata = co_await Future<mirror::SourceMetadata>(
+        [&](const auto& done) { trial.client->ask_metadata(std::nullopt, done); });
+    trial.source = CO_TRY(with_context(
+        "cannot use the source " + trial.settings.source.front().to_string(), std::move(metadata)));
+    if (trial.source.cluster_id == x_controls.services.cluster_id) {
+        co_return refuse_link("the source is this cluster itself: both have the cluster id " +
+                              trial.source.cluster_id);
+    }
+    const auto links = CO_TRY(co_await ask_source_links(*trial.client, trial.settings.is_reverse));
+    CO_TRY(judge(trial, links));
+    co_return co_await check_link_room(x_controls, *trial.client, trial.source, trial.settings,
+                                       trial.topics);
 }
 
 Status LinkSetup::judge(Trial& trial, const SourceLinks& source_links) const {
@@ -175,12 +165,14 @@ Status LinkSetup::judge(Trial& trial, const SourceLinks& source_links) const {
     return {};
 }
 
-void LinkSetup::store(Trial& trial) {
+Job<> LinkSetup::store(const Trial& trial) const {
+    // The level may have been raised a moment ago.
+    CO_TRY(co_await Future<>([this](const auto& done) {
+        x_controls.services.cluster.catch_up_configs([done] { done({}); });
+    }));
     if (!x_controls.services.features.has(kafka::Feature::link)) {
-        finish(trial,
-               fail(Errc::unsupported, fmt::format("links need the feature level {}=1",
-                                                   kafka::info_of(kafka::Feature::link).name)));
-        return;
+        co_return fail(Errc::unsupported, fmt::format("links need the feature level {}=1",
+                                                      kafka::info_of(kafka::Feature::link).name));
     }
     const auto edit = [name = trial.name, record = trial.record,
                        is_update = trial.is_update](LinkRecords& links) -> Status {
@@ -201,18 +193,7 @@ void LinkSetup::store(Trial& trial) {
         links[name].upstream = record.upstream;
         return {};
     };
-    x_controls.store.change(
-        edit, trial.life.guard([this, &trial](const Status& stored) { finish(trial, stored); }));
-}
-
-// The trial's client may be calling.
-void LinkSetup::finish(Trial& trial, const Status& status) {
-    if (status) {
-        log_info("link", "the link {} copies from the cluster {}", trial.name,
-                 trial.source.cluster_id);
-    }
-    x_controls.runtime.loop.post(trial.life.guard([this, &trial] { x_trials.erase(&trial); }));
-    trial.then(status ? Result<std::vector<std::string>>(trial.topics) : fail(status.error()));
+    co_return co_await x_controls.change_links(edit);
 }
 
 }  // namespace millrace::broker::link

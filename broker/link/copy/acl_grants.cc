@@ -4,7 +4,7 @@
 #include "broker/api/call/authorization.h"
 #include "broker/link/copy/grant_copy.h"
 #include "broker/log/format/key_offsets.h"
-#include "lib/kafka/acl_messages.h"
+#include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -24,17 +24,24 @@ class AclGrants final : public GrantKind {
 
     MadeKind kind() const override { return MadeKind::acls; }
 
-    void list_source(std::function<void(const Result<Grants>&)> then) override {
+    // An ACL that this cluster cannot store is left out.
+    Job<Grants> list_source() override {
         if (authorization() == nullptr) {
-            then(fail(Errc::unsupported,
-                      "this cluster has no authorizer; set authorizer.class.name on its brokers"));
-            return;
+            co_return fail(
+                Errc::unsupported,
+                "this cluster has no authorizer; set authorizer.class.name on its brokers");
         }
-        x_link.source->call(
-            kafka::AnyBroker{}, kafka::to_wire_filter<kafka::DescribeAclsRequest>({}), {1, 3},
-            [this, then](const Result<kafka::DescribeAclsResponse>& response) {
-                then(with_context("cannot list the ACLs of the source", take(response)));
-            });
+        const admin::Acls listed =
+            CO_TRY(with_context("cannot list the ACLs of the source",
+                                co_await x_link.ask_source(admin::describe_acls())));
+        x_acls.clear();
+        Grants grants;
+        for (const kafka::AclBinding& acl : listed) {
+            if (acl::check_binding(acl)) {
+                grants[x_acls.try_emplace(key_of(acl), acl).first->first];
+            }
+        }
+        co_return grants;
     }
 
     Grants list_own(const Grants& /*source*/, const Made& /*made*/) override {
@@ -68,7 +75,7 @@ class AclGrants final : public GrantKind {
                 record->second->phase >= mirror::Phase::draining);
     }
 
-    void apply(const GrantPlan& plan, const Done& then) override {
+    Job<> apply(const GrantPlan& plan) override {
         std::map<kafka::ResourcePattern, acl::Edit> by_pattern;
         const auto edit_of = [&](const kafka::ResourcePattern& pattern) -> acl::Edit& {
             return by_pattern.try_emplace(pattern, pattern).first->second;
@@ -91,33 +98,20 @@ class AclGrants final : public GrantKind {
         for (auto& [pattern, edit] : by_pattern) {
             edits.push_back(std::move(edit));
         }
-        authorization()->store.edit(
-            std::move(edits), [then](const auto&, const api::AclStore::Outcomes& outcomes) {
-                const auto failed = std::ranges::find_if(
-                    outcomes, [](const auto& outcome) { return !outcome.has_value(); });
-                then(failed == outcomes.end() ? Status() : fail(failed->error()));
-            });
+        const auto outcomes =
+            CO_TRY(co_await Future<api::AclStore::Outcomes>([&](const auto& done) {
+                authorization()->store.edit(
+                    std::move(edits), [done](const auto&, const auto& all) { done(all); },
+                    x_link.asker());
+            }));
+        for (const auto& outcome : outcomes) {
+            CO_TRY(outcome);
+        }
+        co_return {};
     }
 
  private:
     api::Authorization* authorization() const { return x_link.controls.services.authorization; }
-
-    // An ACL that this cluster cannot store is left out.
-    Result<Grants> take(const Result<kafka::DescribeAclsResponse>& response) {
-        TRY(response ? check_code(response->error_code, response->error_message)
-                     : fail(response.error()));
-        x_acls.clear();
-        Grants grants;
-        for (const auto& resource : response->resources) {
-            for (const auto& entry : resource.acls) {
-                const kafka::AclBinding acl{kafka::pattern_of(resource), kafka::entry_of(entry)};
-                if (acl::check_binding(acl)) {
-                    grants[x_acls.try_emplace(key_of(acl), acl).first->first];
-                }
-            }
-        }
-        return grants;
-    }
 
     LinkContext& x_link;
     std::map<std::string, kafka::AclBinding> x_acls;  // of both clusters, in this round

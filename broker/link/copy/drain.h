@@ -15,29 +15,16 @@ class Drain {
 
     bool is_wanted() const;
     // Takes one look, and begins the cut-over if it may.
-    void run(const Done& then);
+    Job<> run();
     const std::string& awaited() const { return x_awaited; }
 
  private:
-    struct Round {
-        std::vector<MirrorTopic> topics;
-        bool is_whole = false;  // the whole link was being promoted when it began
-        Instant begun;
-        Done then;
-        bool has_settings = false;  // the round before has copied them
-        DrainWatch::Look look = {};
-    };
-    using RoundPtr = std::shared_ptr<Round>;
-
     std::vector<MirrorTopic> draining() const;
-    void copy_offsets(const RoundPtr& round);
-    void read_ends(const RoundPtr& round);
-    void decide(const RoundPtr& round);
-    void copy_settings(const RoundPtr& round);
-    void cut_over(const RoundPtr& round);
-    // Returns false, and ends the round, if the step has failed.
-    template <class T>
-    bool goes_on(const Round& round, const Result<T>& step);
+    Job<> look(bool has_settings);
+    // Fails while a topic is missing or stopped. is_whole: the whole link is being promoted.
+    Result<Ends> copied_ends(const std::vector<MirrorTopic>& topics, bool is_whole) const;
+    Job<> copy_settings(const std::vector<MirrorTopic>& topics);
+    Job<> cut_over(const std::vector<MirrorTopic>& topics, bool is_whole);
 
     LinkContext& x_link;
     TopicCopy& x_topics;
@@ -47,7 +34,6 @@ class Drain {
     SettingsWait x_settings_wait;
     bool x_has_settings = false;  // for the next round
     std::string x_awaited;
-    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::link

@@ -27,30 +27,17 @@ class GrantKind {
     virtual ~GrantKind() = default;
 
     virtual MadeKind kind() const = 0;
-    virtual void list_source(std::function<void(const Result<Grants>&)> then) = 0;
+    virtual Job<Grants> list_source() = 0;
     // These follow a listing.
     virtual Grants list_own(const Grants& source, const Made& made) = 0;
     // Whether the change is left out once a cut-over has begun.
     virtual bool is_held(const std::string& /*key*/, bool /*is_removed*/) const { return true; }
-    virtual void apply(const GrantPlan& plan, const Done& then) = 0;
+    virtual Job<> apply(const GrantPlan& plan) = 0;
 };
 
 std::unique_ptr<GrantKind> make_acl_grants(LinkContext& link);
 std::unique_ptr<GrantKind> make_quota_grants(LinkContext& link);
 
-class GrantCopy {
- public:
-    GrantCopy(LinkContext& link, std::unique_ptr<GrantKind> kind)
-        : x_link(link), x_kind(std::move(kind)) {}
-
-    void run(const Done& then);
-
- private:
-    void change(const Grants& source, Made made, const Done& then);
-
-    LinkContext& x_link;
-    std::unique_ptr<GrantKind> x_kind;
-    runtime::Life x_life;
-};
+Job<> copy_grants(const LinkContext& link, GrantKind& kind);
 
 }  // namespace millrace::broker::link

@@ -40,15 +40,27 @@ TopicFacts LinkContext::facts_of(const MirrorTopic& topic) const {
     return facts;
 }
 
+Future<> LinkContext::alter_config(std::string entity, api::ConfigChanges changes) const {
+    return Future<>([&](const auto& done) {
+        const auto take = [done](kafka::ErrorCode error, std::string why) {
+            done(check_code(std::to_underlying(error), std::move(why)));
+        };
+        controls.services.cluster.alter_config(std::move(entity), std::move(changes), false, take,
+                                               asker());
+    });
+}
+
+std::unexpected<Error> worded(const Error& error) {
+    const kafka::ErrorCode code = admin::refusal_of(error);
+    return code == kafka::ErrorCode::none
+               ? fail(error)
+               : fail(kafka::is_retriable(code) ? Errc::busy : Errc::conflict,
+                      fmt::format("{}: {:.300}", name_of(code), error.message));
+}
+
 Status check_code(std::int16_t error_code, const std::optional<std::string>& message) {
-    const kafka::ErrorCode code = kafka::error_from_wire(error_code);
-    if (code == kafka::ErrorCode::none) {
-        return {};
-    }
-    return fail(
-        Errc::conflict,
-        fmt::format("{}: {:.300}", name_of(code),
-                    message && !message->empty() ? *message : std::string(message_of(code))));
+    const Status status = admin::check_code(error_code, message);
+    return status ? status : worded(status.error());
 }
 
 }  // namespace millrace::broker::link

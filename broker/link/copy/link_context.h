@@ -8,20 +8,32 @@
 #include "broker/link/copy/mirror_reports.h"
 #include "broker/link/copy/mirror_writer.h"
 #include "broker/link/partition/mirror_set.h"
+#include "lib/kafka/admin/call.h"
 
 namespace millrace::broker::link {
+
+namespace admin = kafka::admin;
+
+// Puts the name of its code before the message of a refusal, which becomes busy if it may pass
+// and conflict otherwise. Other errors stay as they are.
+std::unexpected<Error> worded(const Error& error);
+// Returns such an error, unless the code is none.
+Status check_code(std::int16_t error_code, const std::optional<std::string>& message = {});
 
 // The parts of a broker that work for all links. They outlive those below.
 struct Controls {
     runtime::Runtime runtime;
     api::Services& services;
     const mirror::MirrorRecords& records;
+    const Znodes& znodes;  // of this controller
     LinkStore& store;
     MirrorWriter& writer;
     MirrorReports& reports;
     api::BrokerClients& brokers;
     // Makes the controller compare the topic's floor of leader epochs with the one that it knows.
     std::function<void(const std::string& topic)> check_epoch_floor;
+
+    Job<> change_links(LinkStore::Edit edit) const { return store.change(znodes, std::move(edit)); }
 };
 
 struct MirrorTopic {
@@ -49,9 +61,19 @@ struct LinkContext {
     TopicFacts facts_of(const MirrorTopic& topic) const;
     // Null unless the source was last seen with this very topic.
     const mirror::SourceMetadata::Topic* at_source(const MirrorTopic& topic) const;
-};
+    events::Asker asker() const { return {"link " + name}; }
 
-// Returns an error that names the code, unless that is none.
-Status check_code(std::int16_t error_code, const std::optional<std::string>& message = {});
+    template <class T>
+    Future<T> ask_source(admin::Call<T> call) const {
+        return Future<T>([&](const auto& done) {
+            std::move(call)
+                .retries(mirror::SourceClient::kRetriesMax)
+                .send(source->cluster(), [done](Result<T> result) {
+                    done(result ? std::move(result) : worded(result.error()));
+                });
+        });
+    }
+    Future<> alter_config(std::string entity, api::ConfigChanges changes) const;
+};
 
 }  // namespace millrace::broker::link

@@ -2,89 +2,85 @@
 
 #include <fmt/format.h>
 
+#include "broker/link/model/topic_status.h"
 #include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/limited_log.h"
 
 namespace millrace::broker::link {
 namespace {
 
-constexpr std::size_t kRunningWritesMax = 200;
+using events::Weight;
 
-std::unexpected<Error> changed_meanwhile(const std::string& topic) {
-    return fail(Errc::conflict, fmt::format("the topic {} has changed meanwhile", topic));
-}
+constexpr events::Kind kMirrorStopped{"mirror_stopped", "link", LogLevel::error, Weight::audit};
+constexpr events::Kind kMirrorReversed{"mirror_reversed", "link", LogLevel::warning, Weight::audit};
+constexpr events::Kind kMirrorPromoted{"mirror_promoted", "link", LogLevel::info, Weight::audit};
 
-Result<controller::ConfigWrite> plan_write(MirrorWriter::Change change, const zk::NodeData& node) {
-    controller::ConfigWrite write{.entity = controller::paths::topic_entity(change.topic),
-                                  .config = TRY(controller::decode_config(node.data)),
-                                  .version = node.stat.version};
-    std::optional<std::int64_t> revision;
-    if (const auto stored = write.config.extract(std::string(settings::kMirrorSetting))) {
-        revision = TRY(mirror::decode_mirror(stored.mapped())).revision;
+void emit_changes(const events::Sink& sink, const std::string& topic,
+                  const mirror::MirrorRecord& before, const mirror::MirrorRecord& next) {
+    if (next.link != before.link) {
+        sink.emit({kMirrorReversed, events::of_topic(topic),
+                   "becomes a mirror of the link " + next.link, "",
+                   "the source has promoted it from this cluster"});
     }
-    if (revision != change.revision) {
-        return changed_meanwhile(change.topic);
+    for (const auto& [index, stop] : next.stops) {
+        if (!before.stops.contains(index)) {
+            sink.emit({kMirrorStopped, events::of_partition({topic, kafka::PartitionId(index)}),
+                       fmt::format("its copy by the link {} has stopped", next.link),
+                       describe_stop(next.link, topic, stop)});
+        }
     }
-    if (change.next) {
-        change.next->revision = std::max(change.next->revision, revision.value_or(0)) + 1;
-        write.config.emplace(settings::kMirrorSetting, encode(*change.next));
+    if (next.phase == mirror::Phase::promoted && before.phase != next.phase) {
+        sink.emit({kMirrorPromoted, events::of_topic(topic),
+                   fmt::format("{} from the link {}, and takes writes",
+                               next.is_failover ? "failed over" : "promoted", next.link),
+                   fmt::format("{} transactions were aborted", next.aborted_count)});
     }
-    return write;
 }
 
 }  // namespace
 
-void MirrorWriter::write(Change change, Done then) {
-    x_topics.insert(change.topic);
-    x_waiting.push_back(std::make_shared<Write>(std::move(change), std::move(then)));
-    start_next();
+Future<> MirrorWriter::write(Change change) {
+    return Future<>([&](const auto& done) { x_writes.start(replace(std::move(change)), done); });
 }
 
-void MirrorWriter::start_next() {
-    while (!x_waiting.empty() && (x_running < kRunningWritesMax || x_store.client() == nullptr)) {
-        const std::shared_ptr<Write> write = std::move(x_waiting.front());
-        x_waiting.pop_front();
-        if (x_store.client() == nullptr) {
-            x_topics.erase(x_topics.find(write->change.topic));
-            write->then(coordinator_failure(zk::ErrorCode::session_expired));
-            continue;
+Job<> MirrorWriter::replace(Change change) {
+    const auto noted = x_topics.insert(change.topic);
+    const auto turn = co_await x_turns.take();
+    const std::string entity = controller::paths::topic_entity(change.topic);
+    if (change.next) {
+        change.next->revision = std::max(change.next->revision, change.revision.value_or(0)) + 1;
+    }
+    mirror::MirrorRecord before;
+    const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        controller::ConfigMap config = TRY(controller::decode_config(server::data_of(node)));
+        std::optional<std::int64_t> revision;
+        if (const auto stored = config.extract(std::string(settings::kMirrorSetting))) {
+            before = TRY(mirror::decode_mirror(stored.mapped()));
+            revision = before.revision;
         }
-        ++x_running;
-        x_store.client()->get_data(
-            controller::paths::config(controller::paths::topic_entity(write->change.topic)), {},
-            x_life.guard(
-                [this, write](const zk::Answer<zk::NodeData>& read) { replace(write, read); }));
+        if (!node || revision != change.revision) {
+            return fail(Errc::conflict,
+                        fmt::format("the topic {} has changed meanwhile", change.topic));
+        }
+        if (change.next) {
+            config.emplace(settings::kMirrorSetting, encode(*change.next));
+        }
+        return controller::config_ops({entity, std::move(config), node->stat.version});
+    };
+    const Status written = co_await x_znodes.change(controller::paths::config(entity), edit);
+    if (written && change.next) {
+        emit_changes(x_services.events, change.topic, before, *change.next);
+    } else if (!written && written.error().code != Errc::conflict) {
+        log_limited(LogLevel::warning, "link", x_services.loop.now(),
+                    "cannot store the state of the mirror topic {}: {}", change.topic,
+                    written.error().message);
     }
-}
-
-void MirrorWriter::replace(const std::shared_ptr<Write>& write,
-                           const zk::Answer<zk::NodeData>& read) {
-    if (!read.ok() || x_store.client() == nullptr) {
-        finish(write, read.error == zk::ErrorCode::no_node ? changed_meanwhile(write->change.topic)
-                                                           : coordinator_failure(read.error));
-        return;
-    }
-    const auto planned = plan_write(write->change, read.value);
-    if (!planned) {
-        finish(write, fail(planned.error()));
-        return;
-    }
-    x_store.client()->multi(
-        controller::config_ops(*planned),
-        x_life.guard([this, write](const zk::Answer<zk::MultiResults>& written) {
-            finish(write, written.ok() ? Status() : coordinator_failure(written.error));
-        }));
-}
-
-void MirrorWriter::finish(const std::shared_ptr<Write>& write, const Status& status) {
-    x_cluster.refresh_config(controller::paths::topic_entity(write->change.topic),
-                             x_life.guard([this, write, status] {
-                                 --x_running;
-                                 x_topics.erase(x_topics.find(write->change.topic));
-                                 write->then(status);
-                                 start_next();
-                             }));
+    (void)co_await Future<>(
+        [&](const auto& done) { x_services.cluster.refresh_config(entity, [done] { done({}); }); });
+    x_topics.erase(noted);
+    co_return written;
 }
 
 }  // namespace millrace::broker::link

@@ -1,13 +1,13 @@
 // Replaces the mirror records of topics in the coordinators, by compare-and-set.
 #pragma once
 
-#include <deque>
 #include <optional>
 #include <set>
 
 #include "broker/api/call/services.h"
 #include "broker/link/model/link_store.h"
 #include "broker/link/partition/mirror_record.h"
+#include "lib/jobs/turns.h"
 
 namespace millrace::broker::link {
 
@@ -20,30 +20,24 @@ class MirrorWriter {
     };
 
     // The references outlive this object.
-    MirrorWriter(const LinkStore& store, api::Cluster& cluster)
-        : x_store(store), x_cluster(cluster) {}
+    MirrorWriter(const Znodes& znodes, api::Services& services)
+        : x_znodes(znodes), x_services(services) {}
 
-    // Raises the revision. This broker has the result in force when `then` runs.
-    // Errors: conflict (the record has changed); busy.
-    void write(Change change, Done then);
+    // Raises the revision, even if nobody awaits the result. This broker then has it in force.
+    // Errors: conflict (the record has changed); those of Znodes.
+    Future<> write(Change change);
     bool is_writing(const std::string& topic) const { return x_topics.contains(topic); }
 
  private:
-    struct Write {
-        Change change;
-        Done then;
-    };
+    static constexpr std::size_t kRunningWritesMax = 200;
 
-    void start_next();
-    void replace(const std::shared_ptr<Write>& write, const zk::Answer<zk::NodeData>& read);
-    void finish(const std::shared_ptr<Write>& write, const Status& status);
+    Job<> replace(Change change);
 
-    const LinkStore& x_store;
-    api::Cluster& x_cluster;
-    std::deque<std::shared_ptr<Write>> x_waiting;
-    std::size_t x_running = 0;
+    const Znodes& x_znodes;
+    api::Services& x_services;
+    jobs::Turns x_turns{x_services.loop, kRunningWritesMax};
     std::multiset<std::string> x_topics;  // of the writes that wait or run
-    runtime::Life x_life;
+    jobs::Jobs x_writes;
 };
 
 }  // namespace millrace::broker::link

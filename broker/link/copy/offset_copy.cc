@@ -4,8 +4,11 @@
 
 #include <algorithm>
 
+#include <deque>
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/group_service.h"
+#include "lib/base/collections.h"
+#include "lib/jobs/in_parallel.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::link {
@@ -13,11 +16,8 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::size_t kRoundsMax = 4;
-constexpr int kGroupsAtOnce = 16;
+constexpr std::size_t kGroupsAtOnce = 16;
 constexpr std::size_t kGroupsPerCommit = 200;
-constexpr kafka::VersionRange kStableOffsetFetch{7, 7};
-constexpr kafka::VersionRange kOlderOffsetFetch{2, 6};
 // Unchanged offsets are committed again this often, so that they do not expire here.
 constexpr Duration kRecommitMax = 600s;
 
@@ -49,6 +49,13 @@ Status check_coordinators(const mirror::SourceMetadata& source) {
     return {};
 }
 
+Future<kafka::CommitLinkOffsetsResponse> send_offsets(kafka::Client& client,
+                                                      kafka::CommitLinkOffsetsRequest request) {
+    return Future<kafka::CommitLinkOffsetsResponse>([&](const auto& done) {
+        client.send<kafka::CommitLinkOffsetsRequest>(std::move(request), done);
+    });
+}
+
 }  // namespace
 
 struct OffsetCopy::Round {
@@ -59,7 +66,6 @@ struct OffsetCopy::Round {
     };
 
     bool is_final = false;
-    std::function<void(const Result<Found>&)> then;
     std::map<std::string, Topic> topics = {};
     std::deque<std::pair<kafka::BrokerId, std::string>> unfetched = {};
     std::set<std::string> listed = {};
@@ -69,77 +75,57 @@ struct OffsetCopy::Round {
     Status status = {};
 
     void note(const Status& step) { status = status ? step : status; }
+    // Keeps the failure of one job from ending the others.
+    Job<> note_job(std::string_view what, Job<> step) {
+        note(with_context(what, co_await step));
+        co_return {};
+    }
 };
 
-void OffsetCopy::run(bool is_final, std::function<void(const Result<Found>&)> then) {
+Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
     if (!x_link.settings.groups || !x_link.metadata) {
-        then(Found());
-        return;
+        co_return Found();
     }
-    if (!is_final && x_rounds.size() >= kRoundsMax) {
-        then(fail(Errc::busy, "the source is slow to list its groups"));
-        return;
+    if (!is_final && !x_places.is_free()) {
+        co_return fail(Errc::busy, "the source is slow to list its groups");
     }
-    x_rounds.push_back(std::make_shared<Round>(is_final, std::move(then)));
-    if (x_rounds.size() == 1) {
-        list_groups(x_rounds.front());
-    }
+    const auto place = co_await x_places.take();
+    const auto turn = co_await x_running.take();
+    Round round{is_final};
+    constexpr std::string_view kUnlisted = "cannot list the groups of the source";
+    round.note(is_final ? with_context(kUnlisted, check_coordinators(*x_link.metadata)) : Status());
+    const std::vector<std::int32_t> brokers = key_vector(x_link.metadata->brokers);
+    CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
+        return round.note_job(kUnlisted, list_groups(round, kafka::BrokerId(brokers[i])));
+    }));
+    note_topics(round);
+    CO_TRY(co_await jobs::in_parallel(kGroupsAtOnce, kGroupsAtOnce,
+                                      [&](std::size_t /*number*/) { return fetch_groups(round); }));
+    CO_TRY(co_await commit(round));
+    CO_TRY(round.status);
+    std::erase_if(x_written, [&](const auto& one) { return !round.listed.contains(one.first); });
+    std::erase_if(x_occupied, [&](const auto& id) { return !round.listed.contains(id); });
+    co_return round.found;
 }
 
-void OffsetCopy::finish(const RoundPtr& round, const Status& status) {
-    round->note(status);
-    if (round->status) {
-        std::erase_if(x_written,
-                      [&](const auto& one) { return !round->listed.contains(one.first); });
-        std::erase_if(x_occupied, [&](const auto& id) { return !round->listed.contains(id); });
-    }
-    x_rounds.pop_front();
-    if (!x_rounds.empty()) {
-        list_groups(x_rounds.front());
-    }
-    round->then(round->status ? Result<Found>(round->found) : fail(round->status.error()));
-}
-
-void OffsetCopy::list_groups(const RoundPtr& round) {
-    Steps listings;
-    listings.note(round->is_final ? check_coordinators(*x_link.metadata) : Status());
-    for (const auto& [id, address] : x_link.metadata->brokers) {
-        const auto take = [this, round, broker = kafka::BrokerId(id), done = listings.add()](
-                              const Result<kafka::ListGroupsResponse>& response) {
-            if (!response) {
-                done(fail(response.error()));
-                return;
-            }
-            for (const auto& group : response->groups) {
-                if (!x_link.settings.takes_group(group.group_id) ||
-                    !round->listed.insert(group.group_id).second) {
-                    continue;
-                }
-                if (group.protocol_type == "share") {
-                    round->found.share_groups.push_back(group.group_id);
-                    continue;
-                }
-                if (!group.group_state.empty() && group.group_state != "Empty" &&
-                    group.group_state != "Dead") {
-                    round->found.active_groups.push_back(group.group_id);
-                }
-                round->unfetched.emplace_back(broker, group.group_id);
-            }
-            done(check_code(response->error_code));
-        };
-        x_link.source->call(kafka::BrokerId(id), kafka::ListGroupsRequest(), {0, 5}, take);
-    }
-    std::move(listings).wait([this, round](const Status& listed) {
-        round->note(with_context("cannot list the groups of the source", listed));
-        note_topics(*round);
-        Steps fetches;
-        for (int i = 0; i < kGroupsAtOnce; ++i) {
-            fetch_next(round, fetches.add());
+Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
+    const auto groups = CO_TRY(co_await x_link.ask_source(admin::list_groups(broker)));
+    for (const auto& group : groups) {
+        if (!x_link.settings.takes_group(group.group_id) ||
+            !round.listed.insert(group.group_id).second) {
+            continue;
         }
-        std::move(fetches).wait([this, round](const Status&) {
-            commit(round, x_life.guard([this, round](const Status& done) { finish(round, done); }));
-        });
-    });
+        if (group.protocol_type == "share") {
+            round.found.share_groups.push_back(group.group_id);
+            continue;
+        }
+        if (!group.group_state.empty() && group.group_state != "Empty" &&
+            group.group_state != "Dead") {
+            round.found.active_groups.push_back(group.group_id);
+        }
+        round.unfetched.emplace_back(broker, group.group_id);
+    }
+    co_return {};
 }
 
 // The offsets of a stopped partition may be those of other records.
@@ -165,68 +151,51 @@ void OffsetCopy::note_topics(Round& round) const {
     }
 }
 
-void OffsetCopy::fetch_next(const RoundPtr& round, const Done& then) {
-    if (round->unfetched.empty() || round->topics.empty()) {
-        then({});
-        return;
+Job<> OffsetCopy::fetch_groups(Round& round) {
+    while (!round.unfetched.empty() && !round.topics.empty()) {
+        const auto [broker, id] = round.unfetched.front();
+        round.unfetched.pop_front();
+        const auto offsets =
+            co_await x_link.ask_source(admin::fetch_offsets(id, round.is_final).to(broker));
+        round.note(
+            about_group(id, offsets ? take_offsets(round, id, *offsets) : fail(offsets.error())));
+        // Each of the other groups of a broker that does not answer would take as long.
+        if (!offsets && offsets.error().code == Errc::timed_out) {
+            std::erase_if(round.unfetched,
+                          [&](const auto& other) { return other.first == broker; });
+        }
     }
-    const auto asked = round->unfetched.front();
-    round->unfetched.pop_front();
-    kafka::OffsetFetchRequest request;
-    request.group_id = asked.second;
-    request.topics.reset();
-    const bool is_stable = x_has_stable_offsets;
-    request.require_stable = round->is_final && is_stable;
-    x_link.source->call(
-        asked.first, std::move(request), is_stable ? kStableOffsetFetch : kOlderOffsetFetch,
-        [this, round, asked, is_stable, then](const Result<kafka::OffsetFetchResponse>& response) {
-            if (!response && response.error().code == Errc::unsupported && is_stable) {
-                x_has_stable_offsets = false;
-                round->unfetched.push_back(asked);
-            } else {
-                round->note(
-                    about_group(asked.second, take_offsets(*round, asked.second, response)));
-            }
-            // Each of the other groups of a broker that does not answer would take as long.
-            if (!response && response.error().code == Errc::timed_out) {
-                std::erase_if(round->unfetched,
-                              [&](const auto& other) { return other.first == asked.first; });
-            }
-            fetch_next(round, then);
-        });
+    co_return {};
 }
 
 // Java's consumer reads nothing while its committed epoch is above the leader's.
 Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
-                                const Result<kafka::OffsetFetchResponse>& response) {
-    TRY(response ? check_code(response->error_code) : fail(response.error()));
+                                const admin::GroupOffsets& offsets) {
     Status status;
     Group group{.group_id = group_id};
     std::uint64_t fingerprint = round.is_final ? 1 : 0;
-    for (const auto& topic : response->topics) {
-        const auto own = round.topics.find(topic.name);
-        for (std::size_t i = 0; own != round.topics.end() && i < topic.partitions.size(); ++i) {
-            const auto& theirs = topic.partitions[i];
-            const auto end = own->second.ends.find(theirs.partition_index);
-            if (theirs.error_code != 0) {
-                status = check_code(theirs.error_code);
-            }
-            if (theirs.error_code != 0 || theirs.committed_offset < 0 ||
-                end == own->second.ends.end()) {
-                continue;
-            }
-            const bool keeps_epoch = theirs.committed_offset <= end->second &&
-                                     theirs.committed_leader_epoch < own->second.lowest_epoch;
-            const auto& offset = group.offsets.emplace_back(
-                topic.name, theirs.partition_index, std::min(theirs.committed_offset, end->second),
-                keeps_epoch ? std::max(theirs.committed_leader_epoch, -1) : -1,
-                theirs.metadata.value_or(""));
-            const std::uint64_t part = fingerprint_of(
-                fmt::format("{} {} {} {} {}", own->second.id.to_string(), offset.partition,
-                            offset.offset, offset.leader_epoch, group_id));
-            fingerprint += part + fingerprint_of(offset.metadata);
-            round.found.fingerprint += part;
+    for (const auto& [id, theirs] : offsets) {
+        const auto own = round.topics.find(id.topic);
+        if (own == round.topics.end()) {
+            continue;
         }
+        if (!theirs) {
+            status = worded(theirs.error());
+        }
+        const auto end = own->second.ends.find(id.partition.value());
+        if (!theirs || theirs->offset < 0 || end == own->second.ends.end()) {
+            continue;
+        }
+        const bool keeps_epoch =
+            theirs->offset <= end->second && theirs->leader_epoch < own->second.lowest_epoch;
+        const auto& offset = group.offsets.emplace_back(
+            id.topic, end->first, std::min(theirs->offset, end->second),
+            keeps_epoch ? std::max(theirs->leader_epoch, -1) : -1, theirs->metadata);
+        const std::uint64_t part = fingerprint_of(
+            fmt::format("{} {} {} {} {}", own->second.id.to_string(), offset.partition,
+                        offset.offset, offset.leader_epoch, group_id));
+        fingerprint += part + fingerprint_of(offset.metadata);
+        round.found.fingerprint += part;
     }
     const api::Services& services = x_link.controls.services;
     const Duration age_max =
@@ -241,14 +210,14 @@ Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
     return status;
 }
 
-void OffsetCopy::commit(const RoundPtr& round, const Done& then) {
+Job<> OffsetCopy::commit(Round& round) {
     api::Services& services = x_link.controls.services;
-    if (services.metadata.topic(kafka::kGroupTopic) == nullptr && !round->changed.empty()) {
+    if (services.metadata.topic(kafka::kGroupTopic) == nullptr && !round.changed.empty()) {
         api::create_group_topic(services);
     }
-    Steps commits;
+    std::vector<std::pair<std::int32_t, std::vector<Group>>> requests;
     std::map<std::int32_t, std::vector<Group>> by_broker;
-    for (Group& group : round->changed) {
+    for (Group& group : round.changed) {
         // A cut-over may have begun since the round did.
         std::erase_if(group.offsets, [&](const auto& offset) {
             const auto record = x_link.controls.records.find(offset.topic);
@@ -259,95 +228,70 @@ void OffsetCopy::commit(const RoundPtr& round, const Done& then) {
         const std::int32_t broker = partition == nullptr ? -1 : partition->leader;
         by_broker[broker].push_back(std::move(group));
         if (by_broker[broker].size() == kGroupsPerCommit) {
-            send(broker, std::exchange(by_broker[broker], {}), round, commits.add());
+            requests.emplace_back(broker, std::move(by_broker.extract(broker).mapped()));
         }
     }
-    for (auto& [broker, groups] : by_broker) {
-        send(broker, std::move(groups), round, commits.add());
-    }
-    std::move(commits).wait(then);
+    std::ranges::move(by_broker, std::back_inserter(requests));
+    co_return co_await jobs::in_parallel(requests.size(), requests.size(), [&](std::size_t i) {
+        return round.note_job("cannot commit offsets here",
+                              send(round, requests[i].first, requests[i].second));
+    });
 }
 
-void OffsetCopy::send(std::int32_t broker, std::vector<Group> groups, const RoundPtr& round,
-                      const Done& then) {
+Job<> OffsetCopy::send(const Round& round, std::int32_t broker, const std::vector<Group>& groups) {
     kafka::Client* client = broker < 0 ? nullptr : x_link.controls.brokers.find(broker);
     if (client == nullptr) {
-        then(groups.empty() ? Status()
-                            : about_group(groups.front().group_id,
-                                          fail(Errc::busy, "it has no coordinator here yet")));
-        return;
+        co_return about_group(groups.front().group_id,
+                              fail(Errc::busy, "it has no coordinator here yet"));
     }
-    std::vector<std::string> ids;
-    ids.reserve(groups.size());
+    const auto got = CO_TRY(co_await send_offsets(*client, {.groups = groups}));
+    CO_TRY(check_code(got.error_code));
     for (const Group& group : groups) {
-        ids.push_back(group.group_id);
+        x_written[group.group_id] = {round.fingerprints.at(group.group_id),
+                                     x_link.controls.services.loop.now()};
+        x_occupied.erase(group.group_id);
     }
-    const auto take = [this, round, ids,
-                       then](const Result<kafka::CommitLinkOffsetsResponse>& got) {
-        Status status = got ? check_code(got->error_code) : fail(got.error());
-        if (status) {
-            for (const std::string& id : ids) {
-                x_written[id] = {round->fingerprints.at(id), x_link.controls.services.loop.now()};
-                x_occupied.erase(id);
-            }
-            for (const auto& refused : got->groups) {
-                x_written.erase(refused.group_id);
-                if (means_members(refused.error_code) && round->is_final) {
-                    status =
-                        about_group(refused.group_id,
-                                    fail(Errc::busy,
-                                         "it has members here and is further at the source; stop "
-                                         "its consumers here until the promotion is done"));
-                } else if (means_members(refused.error_code)) {
-                    x_occupied.insert(refused.group_id);
-                } else {
-                    status = about_group(refused.group_id, check_code(refused.error_code));
-                }
-            }
+    Status status;
+    for (const auto& refused : got.groups) {
+        x_written.erase(refused.group_id);
+        if (means_members(refused.error_code) && round.is_final) {
+            status = about_group(refused.group_id,
+                                 fail(Errc::busy,
+                                      "it has members here and is further at the source; stop "
+                                      "its consumers here until the promotion is done"));
+        } else if (means_members(refused.error_code)) {
+            x_occupied.insert(refused.group_id);
+        } else {
+            status = about_group(refused.group_id, check_code(refused.error_code));
         }
-        // The client of a broker must not be used inside its callback.
-        x_link.controls.services.loop.post(
-            [then, status] { then(with_context("cannot commit offsets here", status)); });
-    };
-    client->send<kafka::CommitLinkOffsetsRequest>({.groups = std::move(groups)},
-                                                  x_life.guard(take));
+    }
+    co_return status;
 }
 
-void lower_group_offsets(const Controls& controls,
-                         const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits,
-                         const Done& then) {
+Job<> lower_group_offsets(const Controls& controls,
+                          const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits) {
     const controller::MetadataCache& metadata = controls.services.metadata;
     const std::size_t partitions =
         limits.empty() ? 0 : metadata.partition_count(kafka::kGroupTopic);
-    const auto covered = std::make_shared<std::set<std::int32_t>>();
-    Steps requests;
+    std::vector<Future<kafka::CommitLinkOffsetsResponse>> calls;
     for (const auto& [id, broker] : metadata.all_brokers()) {
-        kafka::Client* client = partitions == 0 ? nullptr : controls.brokers.find(id);
-        if (client == nullptr) {
-            continue;
+        if (kafka::Client* client = partitions == 0 ? nullptr : controls.brokers.find(id)) {
+            calls.push_back(send_offsets(*client, {.limits = limits}));
         }
-        client->send<kafka::CommitLinkOffsetsRequest>(
-            {.limits = limits},
-            [covered, done = requests.add()](const Result<kafka::CommitLinkOffsetsResponse>& got) {
-                const auto is_left_alone = [](const auto& group) {
-                    return means_members(group.error_code);
-                };
-                if (got && std::ranges::all_of(got->groups, is_left_alone)) {
-                    covered->insert(got->coordinated_partitions.begin(),
-                                    got->coordinated_partitions.end());
-                }
-                done({});
-            });
     }
-    std::move(requests).wait([&loop = controls.services.loop, covered, partitions,
-                              then](const Status&) {
-        const Status status =
-            covered->size() >= partitions
-                ? Status()
-                : fail(Errc::busy, fmt::format("{} partitions of {} have no working coordinator",
-                                               partitions - covered->size(), kafka::kGroupTopic));
-        loop.post([then, status] { then(status); });
-    });
+    const auto is_left_alone = [](const auto& group) { return means_members(group.error_code); };
+    std::set<std::int32_t> covered;
+    for (auto& call : calls) {
+        const auto got = co_await call;
+        if (got && std::ranges::all_of(got->groups, is_left_alone)) {
+            covered.insert(got->coordinated_partitions.begin(), got->coordinated_partitions.end());
+        }
+    }
+    if (covered.size() < partitions) {
+        co_return fail(Errc::busy, fmt::format("{} partitions of {} have no working coordinator",
+                                               partitions - covered.size(), kafka::kGroupTopic));
+    }
+    co_return {};
 }
 
 }  // namespace millrace::broker::link

@@ -1,11 +1,10 @@
 // Copies the committed offsets of the source's groups into this cluster's groups.
 #pragma once
 
-#include <deque>
 #include <set>
 
-#include "broker/link/copy/chore.h"
 #include "broker/link/copy/link_context.h"
+#include "lib/kafka/admin/groups.h"
 
 namespace millrace::broker::link {
 
@@ -24,40 +23,37 @@ class OffsetCopy {
     // The last round of a promotion takes only the topics that are being promoted, and fails while
     // a transaction may still change an offset or a group cannot take one. A group that fails does
     // not hold the others up. One round runs at a time.
-    void run(bool is_final, std::function<void(const Result<Found>&)> then);
+    Job<Found> run(bool is_final);
     // They take no offsets from the link.
     const std::set<std::string>& groups_with_members_here() const { return x_occupied; }
 
  private:
     struct Round;
-    using RoundPtr = std::shared_ptr<Round>;
     using Group = kafka::CommitLinkOffsetsRequest::Group;
     struct Written {
         std::uint64_t fingerprint = 0;
         Instant at{};
     };
 
-    void list_groups(const RoundPtr& round);
+    static constexpr std::size_t kRoundsMax = 4;
+
+    Job<> list_groups(Round& round, kafka::BrokerId broker);
     void note_topics(Round& round) const;
-    void fetch_next(const RoundPtr& round, const Done& then);
+    Job<> fetch_groups(Round& round);
     Status take_offsets(Round& round, const std::string& group_id,
-                        const Result<kafka::OffsetFetchResponse>& response);
-    void commit(const RoundPtr& round, const Done& then);
-    void send(std::int32_t broker, std::vector<Group> groups, const RoundPtr& round,
-              const Done& then);
-    void finish(const RoundPtr& round, const Status& status);
+                        const admin::GroupOffsets& offsets);
+    Job<> commit(Round& round);
+    Job<> send(const Round& round, std::int32_t broker, const std::vector<Group>& groups);
 
     LinkContext& x_link;
-    std::deque<RoundPtr> x_rounds;     // the first one runs
-    bool x_has_stable_offsets = true;  // the source knows RequireStable
+    jobs::Turns x_places{x_link.controls.runtime.loop, kRoundsMax};  // of rounds that run or wait
+    jobs::Turns x_running{x_link.controls.runtime.loop, 1};
     std::map<std::string, Written> x_written;
     std::set<std::string> x_occupied;
-    runtime::Life x_life;
 };
 
 // Lowers the offsets of all groups of this cluster to the limits. Groups with members are left alone.
-void lower_group_offsets(const Controls& controls,
-                         const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits,
-                         const Done& then);
+Job<> lower_group_offsets(const Controls& controls,
+                          const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits);
 
 }  // namespace millrace::broker::link

@@ -3,9 +3,10 @@
 
 #include <cmath>
 
-#include "broker/link/copy/chore.h"
 #include "broker/link/copy/grant_copy.h"
 #include "broker/quota/entity.h"
+#include "lib/jobs/in_parallel.h"
+#include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -28,14 +29,9 @@ std::optional<quota::Entity> entity_of(const kafka::DescribeClientQuotasResponse
     return quota::Entity::from_path(entity.path()) == entity ? std::optional(entity) : std::nullopt;
 }
 
-Result<Grants> quotas_in(const Result<kafka::DescribeClientQuotasResponse>& response) {
-    TRY(response ? check_code(response->error_code, response->error_message)
-                 : fail(response.error()));
-    if (!response->entries) {
-        return fail(Errc::malformed, "the answer has no entries");
-    }
+Grants grants_of(const admin::Quotas& quotas) {
     Grants grants;
-    for (const auto& entry : *response->entries) {
+    for (const auto& entry : quotas) {
         const auto entity = entity_of(entry);
         for (const auto& [key, value] : entry.values) {
             if (entity && entity->kind_of(key) && std::isfinite(value) && value > 0) {
@@ -62,35 +58,22 @@ class QuotaGrants final : public GrantKind {
     MadeKind kind() const override { return MadeKind::quotas; }
 
     // Kafka in ZooKeeper mode lists addresses only when it is asked for them.
-    void list_source(std::function<void(const Result<Grants>&)> then) override {
-        constexpr std::int8_t kAnyName = 2;
-        const auto all = std::make_shared<Grants>();
-        Steps listings;
-        for (const bool of_addresses : {false, true}) {
-            kafka::DescribeClientQuotasRequest request;
-            if (of_addresses) {
-                request.components.push_back({"ip", kAnyName, std::nullopt});
-            }
-            x_link.source->call(kafka::AnyBroker{}, std::move(request), {0, 1},
-                                [all, done = listings.add()](const auto& response) {
-                                    Result<Grants> listed = quotas_in(response);
-                                    if (listed) {
-                                        all->merge(*listed);
-                                    }
-                                    done(listed ? Status() : fail(listed.error()));
-                                });
+    Job<Grants> list_source() override {
+        const std::vector<std::vector<admin::QuotaPart>> filters{{}, {{"ip", std::nullopt}}};
+        Grants all;
+        for (const auto& filter : filters) {
+            const auto listed = co_await x_link.ask_source(admin::describe_quotas(filter));
+            all.merge(
+                grants_of(CO_TRY(with_context("cannot list the quotas of the source", listed))));
         }
-        std::move(listings).wait([all, then](const Status& listed) {
-            then(with_context("cannot list the quotas of the source",
-                              listed ? Result<Grants>(*all) : fail(listed.error())));
-        });
+        co_return all;
     }
 
     Grants list_own(const Grants& source, const Made& /*made*/) override {
         Grants own;
         for (const auto& [key, value] : source) {
             const auto [path, name] = split_key(key);
-            const auto& config = cluster().config_of(path);
+            const auto& config = x_link.controls.services.cluster.config_of(path);
             if (const auto found = config.find(name); found != config.end()) {
                 own.emplace(key, found->second);
             }
@@ -98,7 +81,7 @@ class QuotaGrants final : public GrantKind {
         return own;
     }
 
-    void apply(const GrantPlan& plan, const Done& then) override {
+    Job<> apply(const GrantPlan& plan) override {
         std::map<std::string, api::ConfigChanges> by_entity;
         for (const auto& [key, value] : plan.set) {
             const auto [path, name] = split_key(key);
@@ -111,19 +94,15 @@ class QuotaGrants final : public GrantKind {
                 by_entity[path][name] = std::nullopt;
             }
         }
-        Steps writes;
+        std::vector<Future<>> writes;
+        writes.reserve(by_entity.size());
         for (auto& [path, changes] : by_entity) {
-            cluster().alter_config(path, std::move(changes), false,
-                                   [done = writes.add()](kafka::ErrorCode error, std::string why) {
-                                       done(check_code(std::to_underlying(error), std::move(why)));
-                                   });
+            writes.push_back(x_link.alter_config(path, std::move(changes)));
         }
-        std::move(writes).wait(then);
+        return jobs::all_of(std::move(writes));
     }
 
  private:
-    api::Cluster& cluster() const { return x_link.controls.services.cluster; }
-
     LinkContext& x_link;
 };
 

@@ -2,15 +2,15 @@
 #pragma once
 
 #include "broker/link/copy/link_context.h"
-#include "broker/link/partition/source_offsets.h"
 
 namespace millrace::broker::link {
 
 using Ends = std::map<kafka::TopicPartition, std::int64_t>;
 
+enum class SourceEnd : std::uint8_t { high_watermark, last_stable };
+
 // Asks the leaders that the context's metadata names. It fails unless all partitions are answered.
-void ask_source_ends(LinkContext& link, const std::vector<MirrorTopic>& topics,
-                     mirror::SourceOffset which,
-                     const std::function<void(const Result<Ends>&)>& then);
+Job<Ends> ask_source_ends(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                          SourceEnd which);
 
 }  // namespace millrace::broker::link

@@ -14,12 +14,12 @@ constexpr std::string_view kDrainChore = "promotion";
 }  // namespace
 
 SourceWork::SourceWork(LinkContext& link)
-    : x_link(link), x_acls(link, make_acl_grants(link)), x_quotas(link, make_quota_grants(link)) {
+    : x_link(link), x_acls(make_acl_grants(link)), x_quotas(make_quota_grants(link)) {
     follow_record();
 }
 
 void SourceWork::start(std::string_view kind, Duration interval,
-                       const std::function<void(Done)>& round) {
+                       const std::function<Job<>()>& round) {
     x_chores.try_emplace(kind, x_link.controls.runtime.loop, interval, round);
 }
 
@@ -29,23 +29,15 @@ void SourceWork::follow_record() {
         x_source_problem.clear();
         return;
     }
-    start(kTopicsChore, kTopicsInterval, [this](const Done& then) { follow_topics(then); });
-    start(kDrainChore, kTopicsInterval, [this](const Done& then) { watch_drain(then); });
-    start("settings", kSettingsInterval, [this](const Done& then) { x_settings.run(then); });
-    start("groups", kGroupsInterval, [this](const Done& then) {
-        if (!x_link.has_fetching_topics()) {
-            then({});
-            return;
-        }
-        x_offsets.run(false, [then](const Result<OffsetCopy::Found>& found) {
-            then(found ? Status() : fail(found.error()));
-        });
-    });
+    start(kTopicsChore, kTopicsInterval, [this] { return follow_topics(); });
+    start(kDrainChore, kTopicsInterval, [this] { return watch_drain(); });
+    start("settings", kSettingsInterval, [this] { return x_settings.run(); });
+    start("groups", kGroupsInterval, [this] { return copy_offsets(); });
     for (const auto& [kind, is_wanted, grants] :
-         {std::tuple{"acls", x_link.settings.copies_acls, &x_acls},
-          std::tuple{"quotas", x_link.settings.copies_quotas, &x_quotas}}) {
+         {std::tuple{"acls", x_link.settings.copies_acls, x_acls.get()},
+          std::tuple{"quotas", x_link.settings.copies_quotas, x_quotas.get()}}) {
         if (is_wanted && !x_link.record.is_closed()) {
-            start(kind, kSettingsInterval, [grants](const Done& then) { grants->run(then); });
+            start(kind, kSettingsInterval, [this, grants] { return copy_grants(x_link, *grants); });
         } else {
             x_chores.erase(kind);
         }
@@ -59,51 +51,53 @@ void SourceWork::hurry() {
 }
 
 // A link that has ended still looks for late records, and does not mind if the source is gone.
-void SourceWork::follow_topics(const Done& then) {
-    x_topics.read_metadata([this, then](const Status& read) {
-        const bool needs_source = !x_link.record.is_closed() || x_link.has_fetching_topics();
-        x_source_problem = read || !needs_source ? "" : read.error().message;
-        if (!read) {
-            then({});
-            return;
-        }
-        x_topics.run(x_life.guard([this, then](const Status& changed) {
-            if (const auto chore = x_chores.find(kTopicsChore);
-                chore != x_chores.end() && x_topics.has_changed() && changed) {
-                chore->second.hurry(kAfterChange);
-            }
-            count_late_records([then, changed](const Status&) { then(changed); });
-        }));
-    });
+Job<> SourceWork::follow_topics() {
+    const Status read = co_await x_topics.read_metadata();
+    const bool needs_source = !x_link.record.is_closed() || x_link.has_fetching_topics();
+    x_source_problem = read || !needs_source ? "" : read.error().message;
+    if (!read) {
+        co_return {};
+    }
+    const Status changed = co_await x_topics.run();
+    if (changed && x_topics.has_changed()) {
+        x_chores.at(kTopicsChore).hurry(kAfterChange);
+    }
+    (void)co_await count_late_records();
+    co_return changed;
 }
 
-void SourceWork::watch_drain(const Done& then) {
+Job<> SourceWork::copy_offsets() {
+    if (x_link.has_fetching_topics()) {
+        CO_TRY(co_await x_offsets.run(false));
+    }
+    co_return {};
+}
+
+Job<> SourceWork::watch_drain() {
     if (x_drain.is_wanted()) {
         x_chores.at(kDrainChore).hurry(kDrainInterval);
     }
-    x_drain.run([then](const Status&) { then({}); });
+    co_return co_await x_drain.run();
 }
 
-void SourceWork::count_late_records(const Done& then) {
+Job<> SourceWork::count_late_records() {
     std::vector<MirrorTopic> topics = x_link.topics();
     std::erase_if(topics, [this](const MirrorTopic& topic) {
         return topic.record->phase != mirror::Phase::promoted || x_link.at_source(topic) == nullptr;
     });
-    const auto count = [this, topics, then](const Result<Ends>& ends) {
-        x_late_records.clear();
-        for (const MirrorTopic& topic : ends ? topics : std::vector<MirrorTopic>()) {
-            std::int64_t& late = x_late_records[topic.name];
-            for (auto at = ends->lower_bound({topic.name, kafka::PartitionId(0)});
-                 at != ends->end() && at->first.topic == topic.name; ++at) {
-                const auto cut = topic.record->cut_overs.find(at->first.partition.value());
-                const std::int64_t copied =
-                    cut == topic.record->cut_overs.end() ? 0 : cut->second.offset;
-                late += std::clamp<std::int64_t>(at->second - copied, 0, INT64_MAX - late);
-            }
+    const Result<Ends> ends = co_await ask_source_ends(x_link, topics, SourceEnd::high_watermark);
+    x_late_records.clear();
+    for (const MirrorTopic& topic : ends ? topics : std::vector<MirrorTopic>()) {
+        std::int64_t& late = x_late_records[topic.name];
+        for (auto at = ends->lower_bound({topic.name, kafka::PartitionId(0)});
+             at != ends->end() && at->first.topic == topic.name; ++at) {
+            const auto cut = topic.record->cut_overs.find(at->first.partition.value());
+            const std::int64_t copied =
+                cut == topic.record->cut_overs.end() ? 0 : cut->second.offset;
+            late += std::clamp<std::int64_t>(at->second - copied, 0, INT64_MAX - late);
         }
-        then({});
-    };
-    ask_source_ends(x_link, topics, mirror::SourceOffset::high_watermark, count);
+    }
+    co_return {};
 }
 
 std::int64_t SourceWork::late_records(const std::string& topic) const {

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 
+#include "broker/link/copy/chore.h"
 #include "broker/link/copy/drain.h"
 #include "broker/link/copy/grant_copy.h"
 
@@ -29,22 +30,22 @@ class SourceWork {
     std::int64_t late_records(const std::string& topic) const;
 
  private:
-    void start(std::string_view kind, Duration interval, const std::function<void(Done)>& round);
-    void follow_topics(const Done& then);
-    void watch_drain(const Done& then);
-    void count_late_records(const Done& then);
+    void start(std::string_view kind, Duration interval, const std::function<Job<>()>& round);
+    Job<> follow_topics();
+    Job<> copy_offsets();
+    Job<> watch_drain();
+    Job<> count_late_records();
 
     LinkContext& x_link;
     SettingsCopy x_settings{x_link};
     TopicCopy x_topics{x_link, x_settings};
     OffsetCopy x_offsets{x_link};
     Drain x_drain{x_link, x_topics, x_settings, x_offsets};
-    GrantCopy x_acls;
-    GrantCopy x_quotas;
+    std::unique_ptr<GrantKind> x_acls;
+    std::unique_ptr<GrantKind> x_quotas;
     std::string x_source_problem;
     std::map<std::string, std::int64_t> x_late_records;
     std::map<std::string_view, Chore> x_chores;  // by the kind of their problems
-    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::link

@@ -4,8 +4,7 @@
 
 #include <set>
 
-#include "broker/link/copy/chore.h"
-#include "lib/base/log.h"
+#include "lib/jobs/in_parallel.h"
 #include "lib/kafka/admin/link_admin.h"
 
 namespace millrace::broker::link {
@@ -14,7 +13,7 @@ namespace {
 constexpr std::size_t kCreatedPerRoundMax = 2'000;
 
 // What an earlier round has created may not be in the metadata yet, and then gives `expected`.
-api::TopicOutcomes reporting_to(Done then, kafka::ErrorCode expected) {
+api::TopicOutcomes reporting_to(std::function<void(Status)> then, kafka::ErrorCode expected) {
     return [expected, then = std::move(then)](const std::vector<api::TopicOutcome>& outcomes) {
         std::vector<std::string> failures;
         for (const api::TopicOutcome& outcome : outcomes) {
@@ -29,25 +28,19 @@ api::TopicOutcomes reporting_to(Done then, kafka::ErrorCode expected) {
 
 }  // namespace
 
-void ask_source_links(mirror::SourceClient& source, bool are_needed,
-                      const std::function<void(const Result<SourceLinks>&)>& then) {
-    kafka::describe_links(
-        source.cluster(), {.with_partitions = are_needed},
-        [are_needed, then](const Result<SourceLinks>& links) {
-            then(links || !are_needed ? Result<SourceLinks>(links.value_or(SourceLinks()))
-                                      : with_context("cannot read the links of the source", links));
-        });
+Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool are_needed) {
+    const Result<SourceLinks> links = co_await Future<SourceLinks>([&](const auto& done) {
+        kafka::describe_links(source.cluster(), {.with_partitions = are_needed}, done);
+    });
+    co_return links || are_needed ? with_context("cannot read the links of the source", links)
+                                  : SourceLinks();
 }
 
-void TopicCopy::read_metadata(const Done& then) {
-    x_link.source->ask_metadata(std::nullopt,
-                                [this, then](const Result<mirror::SourceMetadata>& metadata) {
-                                    if (metadata) {
-                                        x_link.metadata = *metadata;
-                                        x_link.metadata_at = x_link.controls.runtime.loop.now();
-                                    }
-                                    then(metadata ? Status() : fail(metadata.error()));
-                                });
+Job<> TopicCopy::read_metadata() {
+    x_link.metadata = CO_TRY(co_await Future<mirror::SourceMetadata>(
+        [&](const auto& done) { x_link.source->ask_metadata(std::nullopt, done); }));
+    x_link.metadata_at = x_link.controls.runtime.loop.now();
+    co_return {};
 }
 
 TopicChoice TopicCopy::choose(const SourceLinks& source_links) const {
@@ -84,23 +77,16 @@ std::string TopicCopy::refused() const {
     return refusals.empty() ? "" : "a topic that is not copied: " + summary_of(refusals);
 }
 
-void TopicCopy::run(const Done& then) {
+Job<> TopicCopy::run() {
     x_has_changed = false;
-    Steps steps;
-    add_partitions(steps.add());
-    if (choose({}).empty()) {
-        x_settings_wait = {};
-    } else {
-        ask_source_links(*x_link.source, x_link.settings.is_reverse,
-                         [this, done = steps.add()](const Result<SourceLinks>& links) {
-                             links ? take_topics(*links, done) : done(fail(links.error()));
-                         });
-    }
-    std::move(steps).wait(then);
+    Future<> adding = add_partitions();
+    const Status taken = co_await take_topics();
+    CO_TRY(co_await adding);
+    co_return taken;
 }
 
 // The floor of the topic's epochs holds for its new partitions too.
-void TopicCopy::add_partitions(const Done& then) {
+Future<> TopicCopy::add_partitions() {
     api::Services& services = x_link.controls.services;
     std::vector<controller::MorePartitions> wanted;
     for (const MirrorTopic& topic : x_link.topics()) {
@@ -111,13 +97,13 @@ void TopicCopy::add_partitions(const Done& then) {
                 {topic.name, static_cast<std::int32_t>(theirs->partitions.size()), std::nullopt});
         }
     }
-    if (wanted.empty()) {
-        then({});
-        return;
-    }
-    x_has_changed = true;
-    services.cluster.add_partitions(std::move(wanted), {.timeout_ms = 0},
-                                    reporting_to(then, kafka::ErrorCode::invalid_partitions));
+    x_has_changed |= !wanted.empty();
+    return Future<>([&](const auto& done) {
+        wanted.empty() ? done({})
+                       : services.cluster.add_partitions(
+                             std::move(wanted), {.timeout_ms = 0, .by = x_link.asker()},
+                             reporting_to(done, kafka::ErrorCode::invalid_partitions));
+    });
 }
 
 mirror::MirrorRecord TopicCopy::fresh_record(const mirror::SourceMetadata::Topic& theirs) const {
@@ -128,42 +114,40 @@ mirror::MirrorRecord TopicCopy::fresh_record(const mirror::SourceMetadata::Topic
             .epoch_floor = std::min(theirs.highest_epoch(), kSourceEpochMax) + mirror::kEpochLead};
 }
 
-void TopicCopy::take_topics(const SourceLinks& source_links, const Done& then) {
-    x_source_links = source_links;
+Job<> TopicCopy::take_topics() {
+    if (choose({}).empty()) {
+        x_settings_wait = {};
+        co_return {};
+    }
+    x_source_links = CO_TRY(co_await ask_source_links(*x_link.source, x_link.settings.is_reverse));
     TopicChoice choice = choose(x_source_links);
     x_has_changed |= !choice.created.empty() || !choice.reversed.empty();
-    Steps steps;
-    steps.note(choice.refusals.empty() ? Status()
-                                       : fail(Errc::conflict, summary_of(choice.refusals)));
+    std::vector<Future<>> reversals;
     for (const auto& [name, promoted] : choice.reversed) {
         const mirror::MirrorRecord fresh = fresh_record(x_link.metadata->topics.at(name));
         const auto before = x_link.controls.records.find(name);
-        log_warning("link", "the topic {} becomes a mirror of the link {}", name, x_link.name);
-        x_link.controls.writer.write(
+        reversals.push_back(x_link.controls.writer.write(
             {name,
              before == x_link.controls.records.end() ? std::nullopt
                                                      : std::optional(before->second->revision),
-             reversed(fresh, x_link.controls.reports.facts_of(name, fresh), *promoted)},
-            steps.add());
+             reversed(fresh, x_link.controls.reports.facts_of(name, fresh), *promoted)}));
     }
     choice.created.resize(std::min(choice.created.size(), kCreatedPerRoundMax));
-    create_with_settings(choice.created, steps.add());
-    std::move(steps).wait(then);
+    const Status created = co_await create_with_settings(choice.created);
+    const Status written = co_await jobs::all_of(std::move(reversals));
+    if (!choice.refusals.empty()) {
+        co_return fail(Errc::conflict, summary_of(choice.refusals));
+    }
+    co_return written ? created : written;
 }
 
 // A refusal of a topic's settings is the problem of their own kind of copying.
-void TopicCopy::create_with_settings(const std::vector<std::string>& names, const Done& then) {
-    x_settings.read(names, [this, names, then](const SettingsCopy::ByTopic& settings,
-                                               const Status& read) {
-        Steps steps;
-        std::vector<std::string> ready = names;
-        if (x_settings_wait.goes_on(read, x_link.controls.runtime.loop.now())) {
-            std::erase_if(ready, [&](const std::string& name) { return !settings.contains(name); });
-            steps.note(with_context("a new topic waits for its settings", read));
-        }
-        create(ready, settings, steps.add());
-        std::move(steps).wait(then);
-    });
+Job<> TopicCopy::create_with_settings(std::vector<std::string> names) {
+    const SettingsCopy::Reading read = CO_TRY(co_await x_settings.read(names));
+    const bool waits = x_settings_wait.goes_on(read.status, x_link.controls.runtime.loop.now());
+    std::erase_if(names, [&](const auto& name) { return waits && !read.found.contains(name); });
+    const Status created = co_await create(names, read.found);
+    co_return waits ? with_context("a new topic waits for its settings", read.status) : created;
 }
 
 // A broker that is down counts too, so that its absence does not leave a topic with too few replicas.
@@ -189,8 +173,8 @@ std::int16_t TopicCopy::replication_factor(const mirror::SourceMetadata::Topic& 
         static_cast<std::int64_t>(std::min(theirs.replicas, brokers.size()))));
 }
 
-void TopicCopy::create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings,
-                       const Done& then) {
+Future<> TopicCopy::create(const std::vector<std::string>& names,
+                           const SettingsCopy::ByTopic& settings) {
     std::vector<controller::TopicSpec> specs;
     std::map<std::size_t, std::int16_t> factors;  // by the source's
     for (const std::string& name : names) {
@@ -213,13 +197,12 @@ void TopicCopy::create(const std::vector<std::string>& names, const SettingsCopy
         }
         spec.mirror = encode(fresh_record(*theirs));
     }
-    if (specs.empty()) {
-        then({});
-        return;
-    }
-    x_link.controls.services.cluster.create_topics(
-        std::move(specs), {.timeout_ms = 0},
-        reporting_to(then, kafka::ErrorCode::topic_already_exists));
+    return Future<>([&](const auto& done) {
+        specs.empty() ? done({})
+                      : x_link.controls.services.cluster.create_topics(
+                            std::move(specs), {.timeout_ms = 0, .by = x_link.asker()},
+                            reporting_to(done, kafka::ErrorCode::topic_already_exists));
+    });
 }
 
 }  // namespace millrace::broker::link

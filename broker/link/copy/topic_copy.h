@@ -8,17 +8,16 @@
 namespace millrace::broker::link {
 
 // Gives no links for a source that has none or does not show them, unless they are needed.
-void ask_source_links(mirror::SourceClient& source, bool are_needed,
-                      const std::function<void(const Result<SourceLinks>&)>& then);
+Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool are_needed);
 
 class TopicCopy {
  public:
     TopicCopy(LinkContext& link, SettingsCopy& settings) : x_link(link), x_settings(settings) {}
 
     // Reads the source's metadata into the context.
-    void read_metadata(const Done& then);
+    Job<> read_metadata();
     // Makes the changes that this metadata asks for.
-    void run(const Done& then);
+    Job<> run();
     // What the source was last seen with, and is not here yet. It is empty if nothing is missing.
     std::string missing() const;
     // The same for topics that match and cannot be copied.
@@ -28,11 +27,10 @@ class TopicCopy {
 
  private:
     TopicChoice choose(const SourceLinks& source_links) const;
-    void add_partitions(const Done& then);
-    void take_topics(const SourceLinks& source_links, const Done& then);
-    void create_with_settings(const std::vector<std::string>& names, const Done& then);
-    void create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings,
-                const Done& then);
+    Future<> add_partitions();
+    Job<> take_topics();
+    Job<> create_with_settings(std::vector<std::string> names);
+    Future<> create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings);
     mirror::MirrorRecord fresh_record(const mirror::SourceMetadata::Topic& theirs) const;
     std::int16_t replication_factor(const mirror::SourceMetadata::Topic& theirs) const;
 

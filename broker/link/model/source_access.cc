@@ -52,7 +52,8 @@ Result<Prepared> prepare_source(const runtime::Runtime& runtime,
             return fail(Errc::invalid_argument, "sasl.jaas.config: a link with SASL needs it");
         }
         prepared.source.client.login = TRY(sasl::make_kafka_login(
-            runtime.loop, runtime.files, java::trim(find("sasl.mechanism").value_or("GSSAPI")),
+            runtime.loop, runtime.network, runtime.files,
+            java::trim(find("sasl.mechanism").value_or("GSSAPI")),
             {.find = find, .jvm_flags = sasl::kafka_jvm_flags(), .sections = {}}));
     } else if (!is("SSL") && !is("PLAINTEXT")) {
         return fail(Errc::invalid_argument,

@@ -84,7 +84,7 @@ TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
 }
 
 bool has_ended(std::string_view state) {
-    return state == kafka::link_state::kPromoted || state == kafka::link_state::kFailedOver;
+    return is_cut_over(kafka::link_state_of(state));
 }
 
 bool leads_back(const kafka::DescribeLinksResponse::Link& link, const std::string& cluster_id) {

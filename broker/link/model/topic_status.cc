@@ -7,9 +7,9 @@
 namespace millrace::broker::link {
 namespace {
 
+using kafka::LinkState;
 using mirror::Phase;
 using mirror::StopCause;
-namespace state = kafka::link_state;
 
 // An older end of the source says nothing about the lag in records.
 constexpr std::int64_t kSourceAgeMsMax = 5000;
@@ -82,25 +82,25 @@ std::string awaited_in_phase(const std::string& name, const mirror::MirrorRecord
                        has_problem ? ": " : "", has_problem ? open->report->problem : "");
 }
 
-std::string_view state_of(const mirror::MirrorRecord& record, const TopicFacts& facts,
-                          const TopicSurroundings& around, bool has_stop) {
+LinkState state_of(const mirror::MirrorRecord& record, const TopicFacts& facts,
+                   const TopicSurroundings& around, bool has_stop) {
     const bool is_failover = record.phase >= Phase::stopping
                                  ? record.is_failover
                                  : around.link.phase == LinkPhase::failed_over;
     if (record.phase == Phase::promoted &&
         (!around.broker_behind || facts.now_millis - record.promoted_at > kConfirmationMsMax)) {
-        return is_failover ? state::kFailedOver : state::kPromoted;
+        return is_failover ? LinkState::failed_over : LinkState::promoted;
     }
     if (is_failover) {
-        return state::kFailingOver;
+        return LinkState::failing_over;
     }
     if (around.link.is_paused && record.phase < Phase::stopping) {
-        return state::kPaused;
+        return LinkState::paused;
     }
     if (record.phase >= Phase::draining || around.link.phase != LinkPhase::open) {
-        return state::kPromoting;
+        return LinkState::promoting;
     }
-    return has_stop ? state::kStopped : state::kMirroring;
+    return has_stop ? LinkState::stopped : LinkState::mirroring;
 }
 
 }  // namespace
@@ -194,8 +194,9 @@ LinkStatus::Topic topic_status(const std::string& name, const mirror::MirrorReco
             status.partitions.push_back(std::move(one));
         }
     }
-    status.state = state_of(record, facts, around, has_stop);
-    if (status.state == state::kPromoting || status.state == state::kFailingOver ||
+    const LinkState state = state_of(record, facts, around, has_stop);
+    status.state = name_of(state);
+    if (state == LinkState::promoting || state == LinkState::failing_over ||
         record.phase == Phase::rewinding) {
         status.waiting_for = awaited_in_phase(name, record, facts, around);
     }
@@ -203,23 +204,23 @@ LinkStatus::Topic topic_status(const std::string& name, const mirror::MirrorReco
 }
 
 void sum_up(LinkStatus& status, const LinkRecord& link, bool knows_all_topics) {
-    const auto has = [&](std::string_view wanted) {
-        return std::ranges::count(status.topics, wanted, &LinkStatus::Topic::state) > 0;
+    const auto has = [&](LinkState wanted) {
+        return std::ranges::count(status.topics, name_of(wanted), &LinkStatus::Topic::state) > 0;
     };
     const bool is_failover = link.phase == LinkPhase::failed_over;
-    if (link.is_closed() && !has(state::kPromoting) && !has(state::kFailingOver) &&
-        !has(state::kPaused)) {
-        status.state = is_failover ? state::kFailedOver : state::kPromoted;
+    if (link.is_closed() && !has(LinkState::promoting) && !has(LinkState::failing_over) &&
+        !has(LinkState::paused)) {
+        status.state = name_of(is_failover ? LinkState::failed_over : LinkState::promoted);
     } else {
-        status.state = is_failover                     ? state::kFailingOver
-                       : link.is_paused                ? state::kPaused
-                       : link.phase != LinkPhase::open ? state::kPromoting
-                       : has(state::kStopped)          ? state::kStopped
-                                                       : state::kMirroring;
+        status.state = name_of(is_failover                     ? LinkState::failing_over
+                               : link.is_paused                ? LinkState::paused
+                               : link.phase != LinkPhase::open ? LinkState::promoting
+                               : has(LinkState::stopped)       ? LinkState::stopped
+                                                               : LinkState::mirroring);
     }
     status.lag_records = status.lag_ms = (knows_all_topics || link.is_closed()) ? 0 : -1;
     for (const LinkStatus::Topic& topic : status.topics) {
-        if (topic.state != state::kFailedOver || is_failover) {
+        if (kafka::link_state_of(topic.state) != LinkState::failed_over || is_failover) {
             status.lag_records = add_lag(status.lag_records, topic.lag_records);
             status.lag_ms = longest_lag(status.lag_ms, topic.lag_ms);
         }

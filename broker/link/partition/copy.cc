@@ -111,7 +111,7 @@ std::optional<Stop> Copy::compare_last(const log::BatchHeader& theirs) const {
 }
 
 std::optional<Copy::Step> Copy::judge(const log::BatchHeader& header, const Position& next,
-                                      const Answer& answer, const Rules& rules) {
+                                      const Response& answer, const Rules& rules) {
     if (header.base_offset < next.offset || header.next_offset() > answer.high_watermark) {
         return Wait{fmt::format(
             "the source sent the offsets {} to {}, where {} to {} were expected",
@@ -138,7 +138,7 @@ std::optional<Copy::Step> Copy::judge(const log::BatchHeader& header, const Posi
 
 // What is wrong with a batch counts only when it is the first one that is new. Otherwise the
 // batches before it are appended, and the next answer begins with it.
-Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rules& rules) {
+Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const Rules& rules) {
     Append append;
     Position next{log.end, log.epochs.latest()};
     std::int64_t first_offset = INT64_MAX;
@@ -183,7 +183,7 @@ Copy::Step Copy::take_batches(const Answer& answer, const OwnLog& log, const Rul
     return obstacle && append.records.empty() ? *std::move(obstacle) : Step(append);
 }
 
-Copy::Step Copy::answered(const Answer& answer, const OwnLog& log, const Rules& rules) {
+Copy::Step Copy::answered(const Response& answer, const OwnLog& log, const Rules& rules) {
     x_ranges_in_vain = 0;
     if (answer.diverging.epoch >= 0 && answer.diverging.end_offset >= 0) {
         return divergence(answer.diverging, log);

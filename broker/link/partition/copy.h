@@ -51,7 +51,7 @@ class Copy {
         bool operator==(const Position&) const = default;
     };
     // Of a partition, without an error.
-    struct Answer {
+    struct Response {
         log::EpochEnd diverging = {};
         std::int64_t high_watermark = 0;
         BytesView records = {};
@@ -70,7 +70,7 @@ class Copy {
 
     Position position(const OwnLog& log) const;
     // The step's Append must be performed before the next call.
-    Step answered(const Answer& answer, const OwnLog& log, const Rules& rules);
+    Step answered(const Response& answer, const OwnLog& log, const Rules& rules);
     // The source has answered OFFSET_OUT_OF_RANGE, and then given its range.
     Step range_known(std::int64_t start, std::int64_t end, const OwnLog& log);
     // Whether the source is known to have the last batch of the copy.
@@ -81,8 +81,8 @@ class Copy {
     std::optional<Stop> compare_last(const log::BatchHeader& theirs) const;
     // Returns nothing if the batch may follow `next_offset` and `epoch`.
     std::optional<Step> judge(const log::BatchHeader& header, const Position& next,
-                              const Answer& answer, const Rules& rules);
-    Step take_batches(const Answer& answer, const OwnLog& log, const Rules& rules);
+                              const Response& answer, const Rules& rules);
+    Step take_batches(const Response& answer, const OwnLog& log, const Rules& rules);
 
     std::optional<log::BatchHeader> x_last;
     bool x_is_verified = false;

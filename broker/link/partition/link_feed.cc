@@ -29,7 +29,7 @@ LinkFeed::LinkFeed(const runtime::Runtime& runtime, Source source,
       x_count_partitions(std::move(count_partitions)),
       x_copied_bytes(copied_bytes),
       x_client(runtime, x_source.bootstrap, x_source.client),
-      x_backoff(kRefreshPauseMax) {}
+      x_backoff(10ms, kRefreshPauseMax) {}
 
 LinkFeed::~LinkFeed() {
     x_runtime.loop.cancel(x_timer);

@@ -8,6 +8,7 @@
 
 #include "broker/link/partition/source_fetcher.h"
 #include "broker/link/partition/source_metadata.h"
+#include "lib/base/backoff.h"
 
 namespace millrace::broker::mirror {
 
@@ -72,7 +73,7 @@ class LinkFeed final : SourceFetcher::Owner {
     std::set<const SourceFetcher*> x_lost;  // they are destroyed by the next refresh
     SourceClient x_client;
     bool x_is_refreshing = false;
-    replica::Backoff x_backoff;
+    Backoff x_backoff;
     Instant x_refresh_at = Instant{Duration::max()};
     Instant x_all_due_at{};  // until then, only topics that lack a leader are asked for
     runtime::TimerId x_timer = runtime::TimerId::none;

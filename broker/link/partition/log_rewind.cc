@@ -6,7 +6,6 @@
 
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
-#include "lib/base/log.h"
 
 namespace millrace::broker::mirror {
 namespace {
@@ -23,6 +22,9 @@ bool may_be_uploaded(const log::PartitionLog& log, std::int64_t offset) {
            (uploaded ? uploaded->segments > 0 && offset < uploaded->end
                      : remote && !remote->has_followed_cut());
 }
+
+constexpr events::Kind kMirrorTruncated{"mirror_truncated", "link", LogLevel::warning,
+                                        events::Weight::loss};
 
 }  // namespace
 
@@ -95,9 +97,18 @@ void LogRewind::advance() {
     log::PartitionLog& log = partition->log();
     x_is_running = true;
     if (x_order.restarts) {
-        finish(log.log_end_offset() < x_order.offset
-                   ? log.truncate_fully_and_start_at(x_order.offset)
-                   : Status());
+        const std::int64_t start = log.log_start_offset();
+        const bool is_behind = log.log_end_offset() < x_order.offset;
+        const Status restarted =
+            is_behind ? log.truncate_fully_and_start_at(x_order.offset) : Status();
+        if (is_behind && restarted) {
+            x_replicas.surroundings().events.emit(
+                {kMirrorTruncated, events::of_partition(x_id),
+                 "all records of the mirror are deleted",
+                 fmt::format("its start moves from offset {} to {}", start, x_order.offset),
+                 "the link was resumed with --skip-lost"});
+        }
+        finish(restarted);
         return;
     }
     if (x_new_end < 0) {
@@ -161,8 +172,11 @@ void LogRewind::save_piece(log::PartitionLog& log) {
 void LogRewind::cut(log::PartitionLog& log) {
     log.truncate_to(x_new_end, x_life.guard([this, end = log.log_end_offset()](const Status& done) {
         if (done && x_new_end < end) {
-            log_warning("link", "{}: cut from {} to {} on an order; the records are in {}",
-                        x_id.to_string(), end, x_new_end, x_directory);
+            x_replicas.surroundings().events.emit(
+                {kMirrorTruncated, events::of_partition(x_id), "the mirror is truncated",
+                 fmt::format("from offset {} to {}; the records are in {}", end, x_new_end,
+                             x_directory),
+                 "it differs from the source, and the link was reversed or resumed with --set-aside-tail"});
         }
         if (replica::Partition* partition = led();
             done && partition != nullptr && partition->log().first_reopened_offset()) {

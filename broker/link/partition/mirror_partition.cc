@@ -14,6 +14,9 @@ namespace {
 constexpr Duration kCopyPauseMax = 2s;
 constexpr Duration kLogBusyPause = 5ms;
 constexpr Duration kUnderMinPause = 500ms;
+
+constexpr events::Kind kMirrorStartRaised{"mirror_start_raised", "link", LogLevel::info,
+                                          events::Weight::audit};
 // A broker of the source that is cut off from its controller also names old epochs for a while.
 constexpr Duration kLowEpochTime = 10s;
 constexpr std::int64_t kFirstLagMsMax = to_millis(Duration::max() / 2);
@@ -66,7 +69,7 @@ MirrorPartition::MirrorPartition(runtime::Loop& loop, replica::ReplicaSet& repli
       x_record(std::move(record)),
       x_on_unled(std::move(on_unled)),
       x_progress(first_progress(partition.log(), *x_record, moment_of(loop))),
-      x_backoff(kCopyPauseMax),
+      x_backoff(10ms, kCopyPauseMax),
       x_watcher(partition, replica::News::high_watermark, [this] { on_news(); }) {
     advance_phase(partition);
 }
@@ -120,7 +123,7 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
         !x_record->rewinds.contains(x_id.partition.value())) {
         x_rewind.reset();
     }
-    x_backoff = replica::Backoff(kCopyPauseMax);
+    x_backoff.reset();
     advance_phase(*partition);
     changed();
 }
@@ -270,12 +273,21 @@ void MirrorPartition::follow_clock(const Moment* answered_at) {
 
 void MirrorPartition::follow_log_start(replica::Partition& partition) const {
     const std::int64_t start = std::min(x_source_start, partition.high_watermark());
-    if (x_follows_log_start && x_record->fetches() && start > partition.log().log_start_offset()) {
+    const std::int64_t before = partition.log().log_start_offset();
+    if (x_follows_log_start && x_record->fetches() && start > before) {
         (void)partition.delete_records_before(start);
+    }
+    if (const std::int64_t now = partition.log().log_start_offset(); now > before) {
+        x_replicas.surroundings().events.emit({kMirrorStartRaised,
+                                               events::of_partition(x_id),
+                                               "records are deleted",
+                                               fmt::format("offsets {} to {}", before, now - 1),
+                                               "the source has deleted them",
+                                               {"link " + x_record->link}});
     }
 }
 
-std::size_t MirrorPartition::take(const Answer& answer, const kafka::ReceivedRecords& received,
+std::size_t MirrorPartition::take(const Response& answer, const kafka::ReceivedRecords& received,
                                   Moment asked_at) {
     replica::Partition& partition = *led();
     log::PartitionLog& log = partition.log();
@@ -365,7 +377,12 @@ void MirrorPartition::failed(std::string problem) {
 
 void MirrorPartition::perform(const Copy::Step& step, replica::Partition& partition) {
     if (const auto* start = std::get_if<Copy::StartAt>(&step)) {
-        log_info("link", "{}: the copy begins at offset {}", x_id.to_string(), start->offset);
+        x_replicas.surroundings().events.emit({kMirrorStartRaised,
+                                               events::of_partition(x_id),
+                                               "the copy begins late",
+                                               fmt::format("at offset {}", start->offset),
+                                               "the source has no earlier records",
+                                               {"link " + x_record->link}});
         if (const Status done = partition.log().truncate_fully_and_start_at(start->offset); !done) {
             failed(done.error().message);
         }

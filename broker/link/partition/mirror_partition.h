@@ -10,7 +10,7 @@
 #include "broker/link/partition/copy.h"
 #include "broker/link/partition/copy_progress.h"
 #include "broker/link/partition/log_rewind.h"
-#include "broker/replica/backoff.h"
+#include "lib/base/backoff.h"
 #include "lib/kafka/client/client.h"
 
 namespace millrace::broker::mirror {
@@ -22,7 +22,7 @@ inline Moment moment_of(const runtime::Loop& loop) {
 class MirrorPartition {
  public:
     using Report = kafka::ReportMirrorsResponse::Topic::Partition;
-    using Answer = kafka::FetchResponse::Topic::Partition;
+    using Response = kafka::FetchResponse::Topic::Partition;
 
     // The references outlive this object. on_unled is called when the partition is led no more, and
     // must not destroy this object at once.
@@ -64,7 +64,8 @@ class MirrorPartition {
     // is that of the last request that was answered. Null ends this.
     void follow_clock(const Moment* answered_at);
     // For an expected answer without an error. Returns the bytes that were appended.
-    std::size_t take(const Answer& answer, const kafka::ReceivedRecords& received, Moment asked_at);
+    std::size_t take(const Response& answer, const kafka::ReceivedRecords& received,
+                     Moment asked_at);
     void take_range(std::int64_t start, std::int64_t end);
     // For a source whose Fetch cannot take the last epoch, and which is asked where that ends.
     std::int32_t last_epoch() const;
@@ -100,7 +101,7 @@ class MirrorPartition {
     StopCause x_source_stop = StopCause::none;
     std::optional<Instant> x_low_epoch_since;
     std::string x_problem;
-    replica::Backoff x_backoff;
+    Backoff x_backoff;
 
     std::function<void()> x_on_change;
     const Moment* x_clock = nullptr;

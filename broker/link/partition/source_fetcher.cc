@@ -237,7 +237,7 @@ void SourceFetcher::answered(const kafka::FetchResponse& response, Moment asked_
     x_not_before = std::max(x_owner.received(bytes, appended_bytes), x_loop.now() + throttle);
 }
 
-bool SourceFetcher::take(Entry& entry, const MirrorPartition::Answer& answer, Moment asked_at,
+bool SourceFetcher::take(Entry& entry, const MirrorPartition::Response& answer, Moment asked_at,
                          std::size_t& appended_bytes) {
     MirrorPartition& partition = *entry.second.partition;
     if (!entry.second.asked || !partition.expects(*entry.second.asked)) {
@@ -281,19 +281,16 @@ void SourceFetcher::ask_ranges() {
     using Offsets = std::map<kafka::TopicPartition, std::int64_t>;
     const auto starts = std::make_shared<Offsets>();
     x_is_busy = true;
-    x_client.send<kafka::ListOffsetsRequest>(
-        offsets_request(asked, SourceOffset::log_start), kListOffsetsVersions,
-        [starts](const Result<kafka::ListOffsetsResponse>& response) {
-            *starts = response ? offsets_in(*response) : Offsets();
-        });
-    x_client.send<kafka::ListOffsetsRequest>(
-        offsets_request(asked, SourceOffset::high_watermark), kListOffsetsVersions,
-        [this, starts](const Result<kafka::ListOffsetsResponse>& response) {
+    using Found = Result<kafka::admin::FoundOffsets>;
+    list_source_offsets({}, {.timestamp = kafka::admin::kEarliestTimestamp, .epochs = asked})
+        .send(x_client, [starts](const Found& found) { *starts = offsets_in(found); });
+    list_source_offsets({}, {.epochs = asked})
+        .send(x_client, [this, starts](const Found& response) {
             if (!response) {
                 lose(response.error());
                 return;
             }
-            const Offsets ends = offsets_in(*response);
+            const Offsets ends = offsets_in(response);
             for (const kafka::TopicPartition& id : std::exchange(x_out_of_range, {})) {
                 Entry& entry = *x_fetched.find(id);
                 MirrorPartition& partition = *entry.second.partition;

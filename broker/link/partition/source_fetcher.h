@@ -57,7 +57,7 @@ class SourceFetcher {
     void fetch();
     void answered(const kafka::FetchResponse& response, Moment asked_at);
     // Returns false if the answer had to be dropped.
-    bool take(Entry& entry, const MirrorPartition::Answer& answer, Moment asked_at,
+    bool take(Entry& entry, const MirrorPartition::Response& answer, Moment asked_at,
               std::size_t& appended_bytes);
     void take_error(Entry& entry, kafka::ErrorCode error);
     void ask_ranges();

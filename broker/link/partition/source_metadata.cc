@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include "lib/kafka/client/metadata_request.h"
 
 namespace millrace::broker::mirror {
 
@@ -80,15 +81,7 @@ void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
                                 const std::function<void(const Result<SourceMetadata>&)>& then) {
     // Below version 4, a request cannot forbid the creation of its topics.
     constexpr kafka::VersionRange kVersions{4, kafka::kDefaultMaxVersion<kafka::MetadataRequest>};
-    kafka::MetadataRequest request;
-    request.allow_auto_topic_creation = false;
-    request.topics.reset();
-    if (topics) {
-        request.topics.emplace();
-        for (std::string& name : *topics) {
-            request.topics->emplace_back().name = std::move(name);
-        }
-    }
+    kafka::MetadataRequest request = kafka::metadata_request(std::move(topics));
     const auto take = [this, then](const Result<kafka::MetadataResponse>& response) {
         if (!response || response->brokers.empty()) {
             then(response ? fail(Errc::busy, "the source's broker knows no brokers yet")
@@ -108,7 +101,8 @@ void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
         then(metadata);
     };
     if (x_brokers.empty()) {
-        call(kafka::AnyBroker{}, std::move(request), kVersions, take);
+        x_client.call(kafka::AnyBroker{}, std::move(request), take,
+                      {.versions = kVersions, .retries_most = kRetriesMax});
         return;
     }
     const kafka::BrokerId next(x_brokers[x_turn++ % x_brokers.size()]);
@@ -120,7 +114,8 @@ void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
                 take(response);
             } else {
                 x_informed = kafka::AnyBroker{};
-                call(kafka::AnyBroker{}, request, kVersions, take);
+                x_client.call(kafka::AnyBroker{}, request, take,
+                              {.versions = kVersions, .retries_most = kRetriesMax});
             }
         },
         {.versions = kVersions, .retries_most = 0});

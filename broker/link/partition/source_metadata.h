@@ -50,6 +50,9 @@ struct SourceMetadata {
 
 class SourceClient {
  public:
+    // The callers repeat their work anyway, so a call is tried only a few times.
+    static constexpr std::int32_t kRetriesMax = 2;
+
     SourceClient(const runtime::Runtime& runtime, std::vector<runtime::Endpoint> bootstrap,
                  const kafka::ClientOptions& options);
 
@@ -57,12 +60,6 @@ class SourceClient {
     // its controller. Errors: those of kafka::Client.
     void ask_metadata(std::optional<std::vector<std::string>> topics,
                       const std::function<void(const Result<SourceMetadata>&)>& then);
-    // The callers repeat their work anyway, so a call is tried only a few times.
-    template <class Request, class Then>
-    void call(kafka::Target target, Request request, kafka::VersionRange versions, Then then) {
-        x_client.call(std::move(target), std::move(request), std::move(then),
-                      {.versions = versions, .retries_most = kRetriesMax});
-    }
 
     // The broker that has given the latest metadata, and so knows the topics in it.
     const kafka::Target& informed() const { return x_informed; }
@@ -70,8 +67,6 @@ class SourceClient {
     kafka::ClusterClient& cluster() { return x_client; }
 
  private:
-    static constexpr std::int32_t kRetriesMax = 2;
-
     kafka::ClusterClient x_client;
     std::vector<std::int32_t> x_brokers;
     std::size_t x_turn = 0;

@@ -1,23 +1,17 @@
-// The requests and responses of ListOffsets for many partitions of a link's source.
+// The offsets of many partitions of a link's source.
 #pragma once
 
 #include <map>
 
-#include "lib/kafka/client/client.h"
-#include "lib/kafka/ids.h"
+#include "lib/kafka/admin/topics.h"
 
 namespace millrace::broker::mirror {
 
-// From version 4 on, a leader that is out of date refuses the request.
-inline constexpr kafka::VersionRange kListOffsetsVersions{4, 9};
-
-enum class SourceOffset : std::uint8_t { log_start, high_watermark, last_stable };
-
-// `partitions` has the leader epoch of each.
-kafka::ListOffsetsRequest offsets_request(
-    const std::map<kafka::TopicPartition, std::int32_t>& partitions, SourceOffset which);
+// Asks for the partitions whose leader epochs the query has.
+kafka::admin::Call<kafka::admin::FoundOffsets> list_source_offsets(
+    kafka::Target leader, const kafka::admin::OffsetQuery& query);
 // Partitions with an error are left out.
 std::map<kafka::TopicPartition, std::int64_t> offsets_in(
-    const kafka::ListOffsetsResponse& response);
+    const Result<kafka::admin::FoundOffsets>& found);
 
 }  // namespace millrace::broker::mirror
