@@ -20,9 +20,9 @@ void handle_run_backup_command(Services& services, kafka::RunBackupCommandReques
         call.respond({.error_code = wire_code(kafka::ErrorCode::not_controller)});
         return;
     }
-    services.backups->run(std::move(request), [call](kafka::RunBackupCommandResponse response) {
-        call.respond(response);
-    });
+    services.backups->run(
+        std::move(request), call.asker(),
+        [call](kafka::RunBackupCommandResponse response) { call.respond(response); });
 }
 
 void handle_backup_work(Services& services, kafka::BackupWorkRequest request,

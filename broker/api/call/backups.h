@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "broker/events/event.h"
 #include "lib/kafka/backup.h"
 #include "lib/metrics/recent_latency.h"
 
@@ -24,7 +25,7 @@ class Backups {
 
     // Only the controller serves these two. A callback may run inside the call.
     virtual kafka::DescribeBackupResponse describe() const = 0;
-    virtual void run(kafka::RunBackupCommandRequest request,
+    virtual void run(kafka::RunBackupCommandRequest request, const events::Asker& by,
                      std::function<void(kafka::RunBackupCommandResponse)> then) = 0;
     virtual void work(const kafka::BackupWorkRequest& request,
                       std::function<void(kafka::BackupWorkResponse)> then) = 0;

@@ -18,10 +18,6 @@ std::optional<std::string> setting_of(const Config& config, std::string_view nam
     return is_given ? std::optional(found->second.text) : std::nullopt;
 }
 
-Future<> BackupContext::after(Duration time) const {
-    return Future<>([&](const auto& done) { loop().run_after(time, [done] { done({}); }); });
-}
-
 Result<bucket::StoreAccess*> BackupContext::store() {
     if (!x_store) {
         const Config& config = services.config.in_force();
@@ -79,7 +75,7 @@ Job<> BackupContext::raise_level(kafka::Feature feature, std::int16_t level) con
         });
     });
     CO_TRY(with_context(name + " cannot be raised", raised));
-    co_return co_await after({});
+    co_return co_await jobs::after(loop(), {});
 }
 
 }  // namespace millrace::broker::backup

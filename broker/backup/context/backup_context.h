@@ -4,9 +4,9 @@
 #include "broker/api/call/backups.h"
 #include "broker/api/call/services.h"
 #include "broker/backup/format/backup.h"
-#include "broker/cluster/coordinator_reads.h"
 #include "broker/drivers/broker_clients.h"
 #include "broker/tier/service/tier_service.h"
+#include "lib/jobs/signal.h"
 #include "lib/jobs/turns.h"
 #include "lib/runtime/life.h"
 
@@ -61,7 +61,6 @@ class BackupContext {
     runtime::Loop& loop() const { return services.loop; }
     const settings::BackupSettings& settings() const { return services.config.values().backup; }
     std::int64_t now_ms() const { return loop().wall_now().millis; }
-    Future<> after(Duration time) const;
 
     // The store is opened at its first use. Errors of both: invalid_argument.
     Result<bucket::StoreAccess*> store();

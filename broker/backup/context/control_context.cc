@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lib/kafka/disk_reserve.h"
+#include "lib/kafka/admin/disk_survey.h"
 #include "lib/kafka/log_dirs.h"
 
 namespace millrace::broker::backup {
@@ -21,27 +21,10 @@ Result<Bytes> body_in(Result<kafka::BackupWorkResponse> response) {
     return TRY(std::move(response)).body;
 }
 
-// The other brokers are taken to have the same setting for their reserve.
-Result<std::int64_t> room_in(Result<kafka::DescribeLogDirsResponse> response,
-                             std::int64_t setting) {
-    constexpr std::int64_t kBytesMax = std::int64_t{1} << 50;
-    std::optional<std::int64_t> room;
-    const auto described = TRY(std::move(response));
-    for (const auto& directory : described.results) {
-        if (directory.error_code != 0) {
-            continue;
-        }
-        if (directory.usable_bytes < 0) {
-            return fail(Errc::unsupported, "it does not tell its free space");
-        }
-        const std::int64_t reserve = setting >= 0
-                                         ? std::min(setting, kBytesMax)
-                                         : kafka::default_disk_reserve(directory.total_bytes);
-        room = room.value_or(0) +
-               std::clamp<std::int64_t>(directory.usable_bytes - kafka::disk_bulk_mark(reserve), 0,
-                                        kBytesMax);
-    }
-    return room ? Result<std::int64_t>(*room) : fail(Errc::not_found, "it names no log directory");
+Result<std::int64_t> room_in(Result<kafka::admin::LogDirectories> described) {
+    const auto room = kafka::DiskSurvey::room_in(TRY(std::move(described)));
+    return room ? Result<std::int64_t>(*room)
+                : fail(Errc::unsupported, "it does not tell its free space");
 }
 
 }  // namespace
@@ -49,7 +32,7 @@ Result<std::int64_t> room_in(Result<kafka::DescribeLogDirsResponse> response,
 ControlContext::ControlContext(BackupContext& own_broker, RecordWatch& own_watch, Znodes own_znodes)
     : broker(own_broker),
       watch(own_watch),
-      znodes(own_znodes),
+      znodes(std::move(own_znodes)),
       x_quick(api::with_timeouts(broker.peers, kQuickCallTime), "backup-holds"),
       x_uploads(api::with_timeouts(broker.peers, kUploadCallTime), "backup-uploads"),
       x_copies(api::with_timeouts(broker.peers, kCopyCallTime), "backup-copies") {}
@@ -57,7 +40,7 @@ ControlContext::ControlContext(BackupContext& own_broker, RecordWatch& own_watch
 bool ControlContext::wants_cuts() const {
     const bool has_ended =
         services.features.is_being_lowered(kafka::Feature::backup) ||
-        (watch.record().was_ended && !services.features.has(kafka::Feature::backup));
+        (watch.value().was_ended && !services.features.has(kafka::Feature::backup));
     return broker.settings().is_enabled && !(broker.settings().ends_with_level && has_ended);
 }
 
@@ -116,13 +99,9 @@ Future<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
                 done(fail(Errc::connection_lost, "it is not running"));
                 return;
             }
-            kafka::DescribeLogDirsRequest request;
-            request.topics.emplace();
-            client->send<kafka::DescribeLogDirsRequest>(
-                std::move(request),
-                [done, setting = services.config.values().disk_reserve_bytes](auto response) {
-                    done(room_in(std::move(response), setting));
-                });
+            kafka::admin::describe_log_dirs(kafka::BrokerId(broker_id), kafka::admin::Partitions(),
+                                            true)
+                .send(*client, [done](auto response) { done(room_in(std::move(response))); });
         }));
     });
 }

@@ -2,33 +2,28 @@
 
 #include <algorithm>
 
-#include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
-#include "lib/base/log.h"
 #include "lib/kafka/backup_terms.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::backup {
 namespace {
 
-using controller::paths::kBackup;
+// The znode is empty if it was created as the parent of the head.
+Result<kafka::BackupRecord> decode_record(BytesView data) {
+    return data.empty() ? kafka::BackupRecord()
+                        : kafka::decode_versioned<kafka::BackupRecord>(data);
+}
 
-// A damaged record counts as empty. Its topics stay closed by their own setting.
-kafka::BackupRecord record_in(BytesView data) {
-    const auto record =
-        data.empty() ? kafka::BackupRecord() : kafka::decode_versioned<kafka::BackupRecord>(data);
-    if (!record) {
-        log_error("backup", "the znode {} cannot be read, and the restores in it are forgotten: {}",
-                  kBackup, record.error().message);
-    }
-    return record.value_or(kafka::BackupRecord());
+Result<Bytes> encode_record(const kafka::BackupRecord& record) {
+    return kafka::encode_versioned(record, 0);
 }
 
 }  // namespace
 
 bool is_running(const kafka::RestoreOrder& order) {
-    using namespace kafka::restore_state;
-    return order.state == kChecking || order.state == kCopying || order.state == kOpening;
+    return state_of(order) == RestoreState::checking || state_of(order) == RestoreState::copying ||
+           state_of(order) == RestoreState::opening;
 }
 
 archive::CutName cut_of(const kafka::RestoreOrder& order) {
@@ -42,51 +37,19 @@ archive::Pin pin_of(const kafka::RestoreOrder& order, const std::string& own_clu
                 (is_whole(order) ? "" : "." + order.new_topic_id.to_string())};
 }
 
-void RecordWatch::attach(server::CoordinatorReads& reads) {
-    x_reads = &reads;
-    watch();
-}
-
-// Only `exists` watches a znode that is not there.
-void RecordWatch::watch() {
-    if (x_reads == nullptr) {
-        return;
-    }
-    x_reads->exists(std::string(kBackup), x_life.guard([this] { watch(); }), [](const auto&) {});
-    x_reads->get_data(
-        std::string(kBackup), {},
-        x_life.guard([this](const zk::Answer<zk::NodeData>& answer) { take(answer.value.data); }));
-}
-
-void RecordWatch::take(BytesView data) {
-    x_record = record_in(data);
-    x_is_known = true;
-    x_on_change();
-}
+RecordWatch::RecordWatch(const Znodes& znodes, std::function<void()> on_change)
+    : WatchedNode(znodes,
+                  {std::string(controller::paths::kBackup), "backup", decode_record, encode_record},
+                  std::move(on_change)) {}
 
 const kafka::RestoreOrder* RecordWatch::find(std::int64_t id) const {
-    const auto found = std::ranges::find(x_record.restores, id, &kafka::RestoreOrder::id);
-    return found == x_record.restores.end() ? nullptr : &*found;
+    const auto found = std::ranges::find(value().restores, id, &kafka::RestoreOrder::id);
+    return found == value().restores.end() ? nullptr : &*found;
 }
 
 const kafka::RestoreOrder* RecordWatch::last_whole() const {
-    const auto found = std::find_if(x_record.restores.rbegin(), x_record.restores.rend(), is_whole);
-    return found == x_record.restores.rend() ? nullptr : &*found;
-}
-
-Job<> RecordWatch::change(Znodes& znodes, Edit edit) {
-    const std::string path(kBackup);
-    Status refusal;
-    CO_TRY(co_await znodes.change(path, [&](const Znodes::Node& node) {
-        kafka::BackupRecord record = record_in(data_of(node));
-        refusal = edit(record);
-        return !refusal ? std::vector<zk::MultiOp>()
-                        : std::vector{controller::put_op(path, kafka::encode_versioned(record, 0),
-                                                         version_of(node))};
-    }));
-    const Znodes::Node written = CO_TRY(co_await znodes.get(path));
-    take(data_of(written));
-    co_return refusal;
+    const auto found = std::find_if(value().restores.rbegin(), value().restores.rend(), is_whole);
+    return found == value().restores.rend() ? nullptr : &*found;
 }
 
 Job<> RecordWatch::change_order(Znodes& znodes, std::int64_t id,

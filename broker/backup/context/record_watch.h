@@ -2,45 +2,34 @@
 #pragma once
 
 #include "broker/backup/context/backup_context.h"
-#include "broker/cluster/znodes.h"
+#include "broker/cluster/watched_node.h"
+#include "lib/kafka/backup_terms.h"
 
 namespace millrace::broker::backup {
 
-class RecordWatch {
+using kafka::RestoreState;
+using server::data_of;
+using server::version_of;
+using server::Znodes;
+
+class RecordWatch : public server::WatchedNode<kafka::BackupRecord> {
  public:
-    using Edit = std::function<Status(kafka::BackupRecord&)>;
+    RecordWatch(const Znodes& znodes, std::function<void()> on_change);
 
-    explicit RecordWatch(std::function<void()> on_change) : x_on_change(std::move(on_change)) {}
-
-    // The reference stays valid until detach. What is known stays without a session.
-    void attach(server::CoordinatorReads& reads);
-    void detach() { x_reads = nullptr; }
-    bool is_attached() const { return x_reads != nullptr; }
-
-    bool is_known() const { return x_is_known; }
-    const kafka::BackupRecord& record() const { return x_record; }
     // Null if there is no such restore.
     const kafka::RestoreOrder* find(std::int64_t id) const;
 
     // The last restore of the whole cluster; null if there is none.
     const kafka::RestoreOrder* last_whole() const;
 
-    // record() shows the result afterwards.
-    Job<> change(Znodes& znodes, Edit edit);
     Job<> change_order(Znodes& znodes, std::int64_t id,
                        std::function<void(kafka::RestoreOrder&)> edit);
-
- private:
-    void watch();
-    void take(BytesView data);
-
-    std::function<void()> x_on_change;
-    server::CoordinatorReads* x_reads = nullptr;
-    bool x_is_known = false;
-    kafka::BackupRecord x_record;
-    runtime::Life x_life;
 };
 
+// The order keeps the word for a state that this release does not know.
+inline RestoreState state_of(const kafka::RestoreOrder& order) {
+    return kafka::restore_state_of(order.state);
+}
 inline bool is_whole(const kafka::RestoreOrder& order) {
     return order.source_topic_id.is_zero();
 }

@@ -99,8 +99,9 @@ Job<> CopyWatch::run(std::function<Job<>()> check) {
             return next == x_pending.end() || next->first.topic_id != topic.topic_id;
         });
         CO_TRY(co_await check());
-        CO_TRY(co_await x_context.broker.after(std::clamp<Duration>(
-            kCopyPollPerPartition * x_pending.size(), kCopyPollMin, kCopyPollMax)));
+        CO_TRY(co_await jobs::after(x_context.broker.loop(),
+                                    std::clamp<Duration>(kCopyPollPerPartition * x_pending.size(),
+                                                         kCopyPollMin, kCopyPollMax)));
     }
     co_return {};
 }

@@ -15,7 +15,7 @@
 namespace millrace::broker::backup {
 namespace {
 
-using Ops = std::vector<zk::MultiOp>;
+using Ops = Znodes::Ops;
 
 constexpr std::size_t kZnodesWrittenAtOnce = 32;
 constexpr std::string_view kConfigRoot = "/config/";
@@ -39,9 +39,7 @@ Result<Ops> merge_acls(const kafka::ResourcePattern& pattern, const Bytes& data,
     if (!entries) {
         return node ? Ops() : Ops{controller::put_op(acl::path_of(pattern), data, std::nullopt)};
     }
-    const zk::Answer<zk::NodeData> stored{node ? zk::ErrorCode::ok : zk::ErrorCode::no_node,
-                                          node.value_or(zk::NodeData())};
-    return TRY(acl::plan_write({.pattern = pattern, .added = *entries}, stored)).ops;
+    return TRY(with_context(acl::path_of(pattern), acl::plan_write({pattern, *entries}, node))).ops;
 }
 
 Job<> import_node(Znodes& znodes, const std::string& path, const Bytes& data) {
@@ -100,7 +98,8 @@ Job<MetadataNodes> open_metadata(BackupContext& context, archive::Backup backup,
 Job<> change_settings(Znodes& znodes, const std::string& entity,
                       std::function<void(controller::ConfigMap&)> edit) {
     const auto change = [entity, edit = std::move(edit)](const Znodes::Node& node) -> Result<Ops> {
-        const controller::ConfigMap before = TRY(controller::decode_config(data_of(node)));
+        const controller::ConfigMap before = TRY(with_context(
+            controller::paths::config(entity), controller::decode_config(data_of(node))));
         controller::ConfigMap config = before;
         edit(config);
         return config == before ? Ops()
@@ -141,9 +140,10 @@ Job<> import_links(Znodes& znodes, const MetadataNodes& nodes) {
         record.is_paused |= !record.is_closed();
     }
     CO_TRY(co_await znodes.change(root, [&](const Znodes::Node& node) -> Result<Ops> {
-        link::LinkRecords own = node ? TRY(link::decode_links(node->data)) : link::LinkRecords();
+        link::LinkRecords own =
+            node ? TRY(with_context(root, link::decode_links(node->data))) : link::LinkRecords();
         own.insert(links.begin(), links.end());
-        return Ops{controller::put_op(root, link::encode(own), version_of(node))};
+        return server::put(root, node, link::encode(own));
     }));
     for (const auto& [path, data] : nodes) {
         if (path.starts_with(root + "/")) {

@@ -52,14 +52,14 @@ Job<replica::Partition*> PartitionCopy::wait_until_open() {
         if (log.gate().prepare() && !log.gate().is_backlogged() && !log.is_truncating()) {
             co_return partition;
         }
-        CO_TRY(co_await x_context.after(kLogBusyWait));
+        CO_TRY(co_await jobs::after(x_context.loop(), kLogBusyWait));
     }
 }
 
 Job<> PartitionCopy::run() {
     for (Status status = co_await attempt(); !status; status = co_await attempt()) {
         x_problem = status.error().message;
-        CO_TRY(co_await x_context.after(kCopyRetry));
+        CO_TRY(co_await jobs::after(x_context.loop(), kCopyRetry));
     }
     x_problem.clear();
     co_return {};
@@ -103,7 +103,7 @@ Job<> PartitionCopy::await_adoption() {
         x_problem = !log.config().has_bucket ? "its leader lacks remote.log.storage.system.enable"
                     : remote != nullptr      ? remote->problem()
                                              : "";
-        CO_TRY(co_await x_context.after(kAdoptionWait));
+        CO_TRY(co_await jobs::after(x_context.loop(), kAdoptionWait));
     }
     co_return {};
 }
@@ -130,7 +130,7 @@ Job<> PartitionCopy::copy_records() {
         ends.push_back(CO_TRY(led())->log().log_end_offset());
         for (; ends.size() > kUnreplicatedChunksMax; ends.pop_front()) {
             while (CO_TRY(led())->high_watermark() < ends.front()) {
-                CO_TRY(co_await x_context.after(kLogBusyWait));
+                CO_TRY(co_await jobs::after(x_context.loop(), kLogBusyWait));
             }
         }
     }
@@ -151,7 +151,7 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         if (const Status room = partition.log().gate().space()->check(log::SpaceUse::bulk, size);
             !room) {
             x_problem = room.error().message;
-            CO_TRY(co_await x_context.after(kCopyRetry));
+            CO_TRY(co_await jobs::after(x_context.loop(), kCopyRetry));
             continue;
         }
         CO_TRY(status_of(partition.append_copied(left.first(size), batches)));
@@ -162,7 +162,7 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         }
         left = left.subspan(size);
         if (!left.empty()) {
-            CO_TRY(co_await x_context.after({}));
+            CO_TRY(co_await jobs::after(x_context.loop(), {}));
         }
     }
     co_return {};

@@ -9,7 +9,6 @@
 #include "broker/metadata/history.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/cordon.h"
-#include "lib/base/log.h"
 #include "lib/kafka/backup_terms.h"
 #include "lib/kafka/link_terms.h"
 #include "lib/kafka/topic_name.h"
@@ -61,7 +60,7 @@ Status check_target(const api::Services& services, const archive::Command& comma
 Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& record,
                                                 const archive::Command& command) {
     for (const kafka::RestoreOrder& order : record.restores) {
-        const bool is_unconfirmed = order.state == kafka::restore_state::kUnconfirmed;
+        const bool is_unconfirmed = state_of(order) == RestoreState::unconfirmed;
         if ((!is_running(order) && !is_unconfirmed) || order.new_name != command.new_name) {
             continue;
         }
@@ -150,8 +149,8 @@ Status add_order(kafka::BackupRecord& record, kafka::RestoreOrder& order) {
     if (record.restores.size() >= kRestoresKeptMax) {
         const auto old =
             std::ranges::find_if(record.restores, [](const kafka::RestoreOrder& other) {
-                return other.state == kafka::restore_state::kFailed ||
-                       (!is_running(other) && !is_whole(other));
+                return state_of(other) == RestoreState::failed ||
+                       (state_of(other) == RestoreState::done && !is_whole(other));
             });
         if (old == record.restores.end()) {
             return refuse_restore("too many restores are running");
@@ -175,7 +174,7 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
             command.topic.empty() ? kafka::Uuid() : kafka::Uuid::make(services.loop.random()),
         .new_name = command.new_name,
         .is_quick = command.is_quick,
-        .state = std::string(kafka::restore_state::kChecking),
+        .state = std::string(name_of(RestoreState::checking)),
         .adopts_tiered = command.topic.empty() && services.config.values().topics.log.has_bucket};
     kafka::BrokerRacks live;
     for (const auto& [id, known] : services.metadata.all_brokers()) {
@@ -188,10 +187,10 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
     return order;
 }
 
-Job<> resume_link(api::Services& services, std::string name) {
+Job<> resume_link(api::Services& services, std::string name, const events::Asker& by) {
     const auto answer = CO_TRY(co_await Future<kafka::AlterLinkResponse>([&](const auto& done) {
         services.links->alter(
-            {.name = name, .action = std::to_underlying(kafka::LinkAction::resume)}, done);
+            {.name = name, .action = std::to_underlying(kafka::LinkAction::resume)}, by, done);
     }));
     const kafka::ErrorCode error = kafka::error_from_wire(answer.error_code);
     if (error == kafka::ErrorCode::none || error == kafka::ErrorCode::resource_not_found ||
@@ -204,11 +203,25 @@ Job<> resume_link(api::Services& services, std::string name) {
 
 }  // namespace
 
+events::Event restore_event(const kafka::RestoreOrder& order, const events::Asker& by) {
+    const bool is_new = state_of(order) == RestoreState::checking;
+    const bool has_failed = state_of(order) == RestoreState::failed;
+    const char* kind = is_new              ? "restore_ordered"
+                       : is_running(order) ? "restore_progress"
+                                           : "restore_ended";
+    return {{kind, "backup", has_failed ? LogLevel::error : LogLevel::info, events::Weight::audit},
+            is_whole(order) ? events::of_cluster("all topics") : events::of_topic(order.new_name),
+            fmt::format("restore {} {} {}", order.id, has_failed ? "has" : "is",
+                        is_new ? "ordered" : order.state),
+            fmt::format("from {} of the cluster {}", cut_of(order).describe(), order.source),
+            order.problem,
+            by};
+}
+
 Job<CommandResponse> order_restore(ControlContext& context, archive::Command command,
-                                   std::int64_t own_whole_at_ms) {
+                                   std::int64_t own_whole_at_ms, const events::Asker& by) {
     api::Services& services = context.services;
-    if (const kafka::RestoreOrder* running =
-            CO_TRY(find_running(context.watch.record(), command))) {
+    if (const kafka::RestoreOrder* running = CO_TRY(find_running(context.watch.value(), command))) {
         co_return CommandResponse{.restore_id = running->id, .cut = cut_of(*running).summary()};
     }
     CO_TRY(check_target(services, command));
@@ -240,35 +253,37 @@ Job<CommandResponse> order_restore(ControlContext& context, archive::Command com
         CO_TRY(co_await backup.unpin(pin));
     }
     CO_TRY(stored);
-    log_info("backup", "restore {} of {} from {} of the cluster {} is ordered", order.id,
-             is_whole(order) ? "all topics" : order.topic, selection.cut.describe(), order.source);
+    services.events.emit(restore_event(order, by));
     co_return CommandResponse{.restore_id = order.id,
                               .cut = selection.cut.summary(),
                               .notes = std::move(selection.notes)};
 }
 
-Job<CommandResponse> confirm_restore(ControlContext& context) {
-    using namespace kafka::restore_state;
+Job<CommandResponse> confirm_restore(ControlContext& context, const events::Asker& by) {
     const kafka::RestoreOrder* last = context.watch.last_whole();
-    if (last == nullptr || (last->state != kUnconfirmed && last->state != kDone)) {
+    if (last == nullptr ||
+        (state_of(*last) != RestoreState::unconfirmed && state_of(*last) != RestoreState::done)) {
         co_return refuse_restore(
             "no restore of the whole cluster has ended, so there is nothing to confirm");
     }
-    const kafka::RestoreOrder order = *last;
-    if (order.state == kDone) {
+    kafka::RestoreOrder order = *last;
+    if (state_of(order) == RestoreState::done) {
         co_return CommandResponse{.restore_id = order.id,
                                   .notes = {"The restore was confirmed before."}};
     }
     const archive::Backup source = CO_TRY(context.broker.backup_of(order.source));
     (void)co_await source.unpin(pin_of(order, context.services.cluster_id, false));
     for (const std::string& name : order.paused_links) {
-        CO_TRY(co_await resume_link(context.services, name));
+        CO_TRY(co_await resume_link(context.services, name, by));
     }
     CO_TRY(co_await change_settings(
         context.znodes, std::string(controller::paths::kAllBrokersEntity),
         [](controller::ConfigMap& config) { config.erase(std::string(kRetentionHold)); }));
     CO_TRY(co_await context.watch.change_order(
-        context.znodes, order.id, [](kafka::RestoreOrder& own) { own.state = kDone; }));
+        context.znodes, order.id,
+        [](kafka::RestoreOrder& own) { own.state = name_of(RestoreState::done); }));
+    order.state = name_of(RestoreState::done);
+    context.services.events.emit(restore_event(order, by));
     co_return CommandResponse{
         .restore_id = order.id,
         .notes = {"Retention, compaction, the expiry of offsets and the links go on."}};

@@ -10,10 +10,15 @@ namespace millrace::broker::backup {
 // this cluster's own backup was last known to be complete.
 Job<kafka::RunBackupCommandResponse> order_restore(ControlContext& context,
                                                    archive::Command command,
-                                                   std::int64_t own_whole_at_ms);
+                                                   std::int64_t own_whole_at_ms,
+                                                   const events::Asker& by);
 // Ends the hold of retention, and resumes the links.
-Job<kafka::RunBackupCommandResponse> confirm_restore(ControlContext& context);
+Job<kafka::RunBackupCommandResponse> confirm_restore(ControlContext& context,
+                                                     const events::Asker& by);
 
 inline constexpr std::string_view kRetentionHold = "millrace.retention.hold";
+
+// Tells that the restore has reached its present state.
+events::Event restore_event(const kafka::RestoreOrder& order, const events::Asker& by = {});
 
 }  // namespace millrace::broker::backup

@@ -16,8 +16,6 @@
 namespace millrace::broker::backup {
 namespace {
 
-namespace restore_state = kafka::restore_state;
-
 constexpr Duration kRestoreRetry = 1s;
 constexpr Duration kFloorWait = 100ms;
 constexpr std::size_t kTopicsWrittenAtOnce = 32;
@@ -68,18 +66,18 @@ Job<> RestoreRun::run() {
         if (!status) {
             log_limited(LogLevel::warning, "backup", x_context.broker.loop().now(),
                         "restore {} waits: {}", x_order.id, x_problem);
-            CO_TRY(co_await x_context.broker.after(kRestoreRetry));
+            CO_TRY(co_await jobs::after(x_context.broker.loop(), kRestoreRetry));
         }
     }
     co_return {};
 }
 
 Job<> RestoreRun::step() {
-    if (x_order.state == restore_state::kChecking) {
+    if (state_of(x_order) == RestoreState::checking) {
         co_return co_await check();
     }
     CO_TRY(co_await load());
-    if (x_order.state == restore_state::kCopying) {
+    if (state_of(x_order) == RestoreState::copying) {
         co_return co_await copy();
     }
     co_return co_await open();
@@ -91,8 +89,7 @@ Job<> RestoreRun::update(std::function<void(kafka::RestoreOrder&)> edit) {
     CO_TRY(co_await x_context.watch.change_order(
         x_context.znodes, next.id, [&](kafka::RestoreOrder& stored) { stored = next; }));
     if (next.state != x_order.state) {
-        log_info("backup", "restore {}: {}{}{}", next.id, next.state,
-                 next.problem.empty() ? "" : ": ", next.problem);
+        x_context.services.events.emit(restore_event(next));
         *x_progress = {};
         x_first_progress.reset();
     }
@@ -103,7 +100,7 @@ Job<> RestoreRun::update(std::function<void(kafka::RestoreOrder&)> edit) {
 Job<> RestoreRun::give_up(std::string why) {
     CO_TRY(co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false)));
     co_return co_await update([&](kafka::RestoreOrder& order) {
-        order.state = restore_state::kFailed;
+        order.state = name_of(RestoreState::failed);
         order.problem = why;
     });
 }
@@ -123,7 +120,8 @@ Job<> RestoreRun::check() {
         if (!shortage.empty()) {
             co_return co_await give_up(shortage);
         }
-        co_return co_await update([](auto& order) { order.state = restore_state::kCopying; });
+        co_return co_await update(
+            [](auto& order) { order.state = name_of(RestoreState::copying); });
     }
     const std::string advice = CO_TRY(co_await checks.advice());
     findings.faults.resize(std::min(findings.faults.size(), kFaultsShown));
@@ -194,7 +192,7 @@ Job<> RestoreRun::raise_numbers() {
                                                first - controller::kProducerIdBlockSize, first - 1};
         return controller::first_free_producer_id(data_of(node)).value_or(0) >= first
                    ? std::vector<zk::MultiOp>()
-                   : std::vector{controller::put_op(block, encode(used), version_of(node))};
+                   : server::put(block, node, encode(used));
     }));
     for (bool has_asked = false;; has_asked = true) {
         const Znodes::Node node =
@@ -206,7 +204,7 @@ Job<> RestoreRun::raise_numbers() {
         if (!has_asked) {
             x_context.broker.hooks.raise_epochs_above(x_order.epoch_floor);
         }
-        CO_TRY(co_await x_context.broker.after(kFloorWait));
+        CO_TRY(co_await jobs::after(x_context.broker.loop(), kFloorWait));
     }
 }
 
@@ -382,7 +380,7 @@ Job<> RestoreRun::copy() {
     const RestoreFacts facts{running_links(x_nodes), x_purged_count,
                              has_acls(x_nodes) && x_context.services.authorization == nullptr};
     co_return co_await update([&](kafka::RestoreOrder& order) {
-        order.state = restore_state::kOpening;
+        order.state = name_of(RestoreState::opening);
         order.paused_links = facts.paused_links;
         order.report = restore_report(order, x_cut->name, x_topics, transactions, facts);
     });
@@ -407,7 +405,7 @@ Job<> RestoreRun::open() {
         }));
     CO_TRY(co_await import_links(x_context.znodes, x_nodes));
     CO_TRY(co_await update([this](kafka::RestoreOrder& order) {
-        order.state = is_whole(order) ? restore_state::kUnconfirmed : restore_state::kDone;
+        order.state = name_of(is_whole(order) ? RestoreState::unconfirmed : RestoreState::done);
         order.opened_ms = x_context.broker.now_ms();
     }));
     // If this fails, the confirmation or the collector removes the pin.

@@ -12,6 +12,11 @@ namespace {
 
 constexpr Duration kSurveyAgeMax = 10s;
 
+using events::Weight;
+constexpr events::Kind kBackupResumed{"backup_resumed", "backup", LogLevel::info, Weight::audit};
+constexpr events::Kind kBackupPurged{"backup_purged", "backup", LogLevel::info, Weight::audit};
+constexpr events::Kind kBackupUnpinned{"backup_unpinned", "backup", LogLevel::info, Weight::audit};
+
 std::string conflict_text(const kafka::BackupRecord& record) {
     return fmt::format(
         "the bucket has {}, which these coordinators do not know, so nothing is uploaded or deleted. "
@@ -24,7 +29,7 @@ std::string conflict_text(const kafka::BackupRecord& record) {
 
 // A cluster that waits for its restore has nothing worth a cut.
 void BackupControl::review() {
-    const kafka::BackupRecord& record = x_context.watch.record();
+    const kafka::BackupRecord& record = x_context.watch.value();
     const bool takes_cuts = x_context.wants_cuts() && record.conflict.empty() &&
                             !x_context.services.backups->is_closed();
     x_problem = record.conflict.empty() ? "" : conflict_text(record);
@@ -66,17 +71,18 @@ void BackupControl::describe(kafka::DescribeBackupResponse& out) const {
     }
 }
 
-void BackupControl::run(kafka::RunBackupCommandRequest request, CommandTickets::Reply reply) {
+void BackupControl::run(kafka::RunBackupCommandRequest request, const events::Asker& by,
+                        CommandTickets::Reply reply) {
     if (request.ticket != 0) {
         x_tickets.await(request.ticket, std::move(reply));
         return;
     }
     const auto progress = std::make_shared<archive::Progress>();
-    x_tickets.begin(perform(std::move(request), progress), progress, std::move(reply));
+    x_tickets.begin(perform(std::move(request), by, progress), progress, std::move(reply));
 }
 
-Job<CommandTickets::Response> BackupControl::resume() {
-    if (x_context.watch.record().conflict.empty()) {
+Job<CommandTickets::Response> BackupControl::resume(const events::Asker& by) {
+    if (x_context.watch.value().conflict.empty()) {
         co_return CommandTickets::Response{.notes = {"The backup has no conflict."}};
     }
     const archive::Backup own = CO_TRY(x_context.broker.backup_of(x_context.services.cluster_id));
@@ -85,6 +91,8 @@ Job<CommandTickets::Response> BackupControl::resume() {
         record.conflict.clear();
         return Status();
     }));
+    x_context.services.events.emit(
+        {kBackupResumed, events::of_cluster("backup"), "resumed after a conflict", "", "", by});
     // The other copy has used leader epochs too, for clients and for its manifests.
     x_context.broker.hooks.raise_epochs_above(highest_epoch);
     co_return CommandTickets::Response{
@@ -93,6 +101,7 @@ Job<CommandTickets::Response> BackupControl::resume() {
 }
 
 Job<CommandTickets::Response> BackupControl::perform(kafka::RunBackupCommandRequest request,
+                                                     events::Asker by,
                                                      std::shared_ptr<archive::Progress> progress) {
     const auto action = static_cast<kafka::BackupAction>(request.action);
     if (action < kafka::BackupAction::restore || action > kafka::BackupAction::resume) {
@@ -101,16 +110,25 @@ Job<CommandTickets::Response> BackupControl::perform(kafka::RunBackupCommandRequ
         if (x_taker != nullptr && response && !response->faults.empty()) {
             x_taker->note_lost(progress->damaged);
         }
+        const events::Sink& sink = x_context.services.events;
+        if (response && action == kafka::BackupAction::purge) {
+            sink.emit({kBackupPurged, events::of_topic(request.topic),
+                       "erased from all cuts of the backup", "", "", by});
+        } else if (response && action == kafka::BackupAction::unpin) {
+            sink.emit({kBackupUnpinned, events::of_cluster("backup"),
+                       "the pins of " + request.owner + " are removed", "", "", by});
+        }
         co_return response;
     }
     const jobs::Turns::Turn turn = CO_TRY(co_await x_orders.take());
     if (action == kafka::BackupAction::restore) {
-        co_return co_await order_restore(x_context, request, x_taker ? x_taker->whole_at_ms() : -1);
+        co_return co_await order_restore(x_context, request, x_taker ? x_taker->whole_at_ms() : -1,
+                                         by);
     }
     if (action == kafka::BackupAction::confirm) {
-        co_return co_await confirm_restore(x_context);
+        co_return co_await confirm_restore(x_context, by);
     }
-    co_return co_await resume();
+    co_return co_await resume(by);
 }
 
 // Without the level, tiered storage deletes what cuts need, so no later backup may build on them.
@@ -148,7 +166,7 @@ void BackupControl::report(kafka::Dependents& out) {
     for (const archive::Pin& pin : x_pins && *x_pins ? **x_pins : std::vector<archive::Pin>()) {
         out.clients.add(fmt::format("{} pins {}", pin.owner, pin.cut.describe()));
     }
-    for (const kafka::RestoreOrder& order : x_context.watch.record().restores) {
+    for (const kafka::RestoreOrder& order : x_context.watch.value().restores) {
         if (is_running(order)) {
             out.clients.add(fmt::format("restore {} is running", order.id));
         } else if (!order.origins.empty() &&

@@ -11,21 +11,25 @@ namespace millrace::broker::backup {
 class BackupControl {
  public:
     BackupControl(BackupContext& broker, RecordWatch& watch, Znodes znodes)
-        : x_context(broker, watch, znodes), x_orders(broker.loop(), 1), x_tickets(broker.loop()) {}
+        : x_context(broker, watch, std::move(znodes)),
+          x_orders(broker.loop(), 1),
+          x_tickets(broker.loop()) {}
 
     // Starts and ends what the settings and the record ask for. It must not run inside a job.
     void review();
     void describe(kafka::DescribeBackupResponse& out) const;
-    void run(kafka::RunBackupCommandRequest request, CommandTickets::Reply reply);
+    void run(kafka::RunBackupCommandRequest request, const events::Asker& by,
+             CommandTickets::Reply reply);
     // What keeps the feature level from being lowered.
     void report(kafka::Dependents& out);
+    bool is_deposed() const { return x_context.znodes.is_deposed(); }
     // Null while no cuts are taken.
     CutTaker* taker() const { return x_taker.get(); }
 
  private:
-    Job<CommandTickets::Response> perform(kafka::RunBackupCommandRequest request,
+    Job<CommandTickets::Response> perform(kafka::RunBackupCommandRequest request, events::Asker by,
                                           std::shared_ptr<archive::Progress> progress);
-    Job<CommandTickets::Response> resume();
+    Job<CommandTickets::Response> resume(const events::Asker& by);
     Job<> survey_bucket();
 
     ControlContext x_context;

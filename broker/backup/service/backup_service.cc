@@ -20,10 +20,11 @@ using WorkReply = std::function<void(Result<Bytes>)>;
 
 class BrokerBackups final : public BackupService {
  public:
-    BrokerBackups(const api::Peers& peers, api::Services& services, const tier::TierService& tier,
-                  BackupHooks hooks)
+    BrokerBackups(const api::Peers& peers, api::Services& services, const Znodes& znodes,
+                  const tier::TierService& tier, BackupHooks hooks)
         : x_context(peers, services, tier, std::move(hooks)),
-          x_watch([this] { record_changed(); }) {
+          x_znodes(znodes),
+          x_watch(znodes, [this] { record_changed(); }) {
         services.features.add({.feature = kafka::Feature::backup,
                                .on_level =
                                    [this] {
@@ -33,18 +34,13 @@ class BrokerBackups final : public BackupService {
                                .report = [this](kafka::Dependents& out) { report(out); }});
     }
 
-    void attach(zk::Client& client, server::CoordinatorReads& reads) override {
-        x_session = {&client, &reads};
-        wake();
-    }
+    void attach() override { wake(); }
     void detach() override {
-        x_session = {};
         x_control.reset();
         x_watch.detach();
     }
     void stop() override {
         x_is_stopped = true;
-        detach();
         x_hold.end();
         x_copies.clear();
         cancel_upload();
@@ -56,7 +52,8 @@ class BrokerBackups final : public BackupService {
     }
 
     kafka::DescribeBackupResponse describe() const override {
-        if (!is_in_charge() || (x_watch.is_attached() && !x_watch.is_known())) {
+        if (!is_in_charge() ||
+            (x_watch.is_attached() && !x_watch.is_known() && !x_watch.is_damaged())) {
             return refusal_of<kafka::DescribeBackupResponse>(not_in_charge());
         }
         const settings::BackupSettings& settings = x_context.settings();
@@ -66,9 +63,9 @@ class BrokerBackups final : public BackupService {
             .cluster_id = services().cluster_id,
             .interval_ms = to_millis(settings.interval),
             .retention_ms = settings.retention_ms,
-            .has_conflict = !x_watch.record().conflict.empty(),
+            .has_conflict = !x_watch.value().conflict.empty(),
             .is_closed = is_closed()};
-        for (const kafka::RestoreOrder& order : x_watch.record().restores) {
+        for (const kafka::RestoreOrder& order : x_watch.value().restores) {
             out.restores.push_back({.id = order.id,
                                     .source = order.source,
                                     .cut = cut_of(order).summary(),
@@ -81,18 +78,24 @@ class BrokerBackups final : public BackupService {
         if (x_control != nullptr) {
             x_control->describe(out);
         }
+        if (x_watch.is_damaged()) {
+            out.problem = x_watch.status().error().message;
+        }
         return out;
     }
 
-    void run(kafka::RunBackupCommandRequest request, CommandTickets::Reply then) override {
+    void run(kafka::RunBackupCommandRequest request, const events::Asker& by,
+             CommandTickets::Reply then) override {
         x_is_asked = true;
         wake();
         review();
         if (x_control != nullptr) {
-            x_control->run(std::move(request), std::move(then));
+            x_control->run(std::move(request), by, std::move(then));
+        } else if (x_watch.is_damaged()) {
+            then(refusal_of<kafka::RunBackupCommandResponse>(x_watch.status().error()));
         } else if (is_in_charge()) {
-            x_context.loop().run_after(kRecordWait,
-                                       x_life.guard([this, request, then] { run(request, then); }));
+            x_context.loop().run_after(
+                kRecordWait, x_life.guard([this, request, by, then] { run(request, by, then); }));
         } else {
             then(refusal_of<kafka::RunBackupCommandResponse>(not_in_charge()));
         }
@@ -125,19 +128,19 @@ class BrokerBackups final : public BackupService {
 
     bool is_closed() const override {
         const kafka::RestoreOrder* last = x_watch.last_whole();
-        if (last != nullptr && last->state != kafka::restore_state::kFailed) {
+        if (last != nullptr && state_of(*last) != RestoreState::failed) {
             return is_running(*last);
         }
         return x_context.settings().expects_restore && services().metadata.topics().empty();
     }
     bool is_from_before_restore(std::int64_t producer_id) const override {
         const kafka::RestoreOrder* last = x_watch.last_whole();
-        return last != nullptr && last->state != kafka::restore_state::kFailed &&
-               producer_id >= 0 && producer_id < last->first_producer_id;
+        return last != nullptr && state_of(*last) != RestoreState::failed && producer_id >= 0 &&
+               producer_id < last->first_producer_id;
     }
-    bool has_conflict() const override { return has_level() && !x_watch.record().conflict.empty(); }
+    bool has_conflict() const override { return has_level() && !x_watch.value().conflict.empty(); }
     bool has_cuts() const override {
-        return has_level() && (!x_watch.is_known() || x_watch.record().has_cuts);
+        return has_level() && (!x_watch.is_known() || x_watch.value().has_cuts);
     }
     bool may_need_topic(const kafka::Uuid& id) const override {
         const CutTaker* taker = x_control == nullptr ? nullptr : x_control->taker();
@@ -154,26 +157,23 @@ class BrokerBackups final : public BackupService {
         return {Errc::shutting_down, "this broker is not the controller"};
     }
 
-    // A controller that did not know all topics would take the others for deleted.
     bool is_in_charge() const {
-        return x_session.first != nullptr && services().cluster.is_controller() &&
-               services().metadata.has_all_topics() &&
-               services().metadata.controller_id() == services().broker_id;
+        return x_znodes.is_attached() && server::is_informed_controller(services());
     }
 
     void wake() {
         const bool is_used = x_is_asked || x_context.settings().is_enabled ||
                              x_context.settings().expects_restore || has_level() ||
                              services().features.is_being_lowered(kafka::Feature::backup);
-        if (is_used && !x_is_stopped && x_session.second != nullptr && !x_watch.is_attached()) {
-            x_watch.attach(*x_session.second);
+        if (is_used && !x_is_stopped) {
+            x_watch.attach();
         }
     }
 
     void record_changed() {
-        for (const kafka::RestoreOrder& order : x_watch.record().restores) {
-            if (order.state != kafka::restore_state::kChecking &&
-                order.state != kafka::restore_state::kFailed) {
+        for (const kafka::RestoreOrder& order : x_watch.value().restores) {
+            if (state_of(order) != RestoreState::checking &&
+                state_of(order) != RestoreState::failed) {
                 x_context.hooks.set_lowest_producer_id(order.first_producer_id);
             }
         }
@@ -182,13 +182,14 @@ class BrokerBackups final : public BackupService {
 
     void review() {
         x_is_review_due = false;
-        if (!is_in_charge() || x_control_epoch != services().controller_epoch) {
+        if (!is_in_charge() || x_control_epoch != services().controller_epoch ||
+            (x_control != nullptr && x_control->is_deposed())) {
             x_control.reset();
         }
         if (x_control == nullptr && is_in_charge() && x_watch.is_known()) {
             x_control_epoch = services().controller_epoch;
-            x_control = std::make_unique<BackupControl>(
-                x_context, x_watch, Znodes(*x_session.first, *x_session.second, x_control_epoch));
+            x_control =
+                std::make_unique<BackupControl>(x_context, x_watch, x_znodes.as_controller());
         }
         if (x_control != nullptr) {
             x_control->review();
@@ -217,7 +218,7 @@ class BrokerBackups final : public BackupService {
         if (kind != Work::copy && !x_context.settings().is_enabled) {
             return fail(Errc::invalid_argument, "it does not have millrace.backup.enable=true");
         }
-        if (kind != Work::copy && !x_watch.record().has_cuts) {
+        if (kind != Work::copy && !x_watch.value().has_cuts) {
             return fail(Errc::busy, "it does not know yet that the backup has begun");
         }
         return {};
@@ -263,7 +264,7 @@ class BrokerBackups final : public BackupService {
     }
 
     BackupContext x_context;
-    std::pair<zk::Client*, server::CoordinatorReads*> x_session;
+    Znodes x_znodes;
     RecordWatch x_watch;
     PositionHold x_hold{x_context};
     CopySet x_copies{x_context};
@@ -281,9 +282,10 @@ class BrokerBackups final : public BackupService {
 }  // namespace
 
 std::unique_ptr<BackupService> BackupService::make(const api::Peers& peers, api::Services& services,
+                                                   const Znodes& znodes,
                                                    const tier::TierService& tier,
                                                    BackupHooks hooks) {
-    return std::make_unique<BrokerBackups>(peers, services, tier, std::move(hooks));
+    return std::make_unique<BrokerBackups>(peers, services, znodes, tier, std::move(hooks));
 }
 
 Status BackupService::check_settings(const Config& config) {

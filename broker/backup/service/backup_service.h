@@ -2,24 +2,18 @@
 #pragma once
 
 #include "broker/backup/context/backup_context.h"
+#include "broker/cluster/node_feature.h"
 
 namespace millrace::broker::backup {
 
-class BackupService : public api::Backups {
+class BackupService : public api::Backups, public server::NodeFeature {
  public:
     // The services and the tier outlive the result.
     static std::unique_ptr<BackupService> make(const api::Peers& peers, api::Services& services,
+                                               const server::Znodes& znodes,
                                                const tier::TierService& tier, BackupHooks hooks);
     // Errors: invalid_argument, if a backup needs the bucket and its settings are wrong.
     static Status check_settings(const Config& config);
-
-    // Both references stay valid until detach.
-    virtual void attach(zk::Client& client, server::CoordinatorReads& reads) = 0;
-    virtual void detach() = 0;
-    // This broker may have become the controller, or ceased to be it.
-    virtual void controller_changed() = 0;
-    // Nothing is read or written any more: the logs are about to be closed.
-    virtual void stop() = 0;
 };
 
 // The floor of the leader epochs of a topic that is being restored, given its own settings. It is 0

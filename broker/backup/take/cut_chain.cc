@@ -6,7 +6,6 @@
 #include <ranges>
 
 #include "broker/metadata/history.h"
-#include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
 #include "lib/kafka/versioned.h"
@@ -40,8 +39,7 @@ Job<> change_head(Znodes& znodes, std::function<void(kafka::BackupHead&)> edit) 
     co_return co_await znodes.change(path, [&](const Znodes::Node& node) {
         kafka::BackupHead head = head_in(node);
         edit(head);
-        return std::vector{
-            controller::put_op(path, kafka::encode_versioned(head, 0), version_of(node))};
+        return server::put(path, node, kafka::encode_versioned(head, 0));
     });
 }
 

@@ -228,7 +228,7 @@ Job<> CutTaker::take_cut() {
 Job<> CutTaker::keep_collecting() {
     runtime::Loop& loop = x_context.broker.loop();
     for (std::optional<Instant> ran_at;;) {
-        CO_TRY(co_await x_context.broker.after(kCollectorTick));
+        CO_TRY(co_await jobs::after(x_context.broker.loop(), kCollectorTick));
         const Duration usual = 1ms * idle_millis_max(x_context.broker.settings());
         const Duration pause =
             x_collector_problem.empty() ? usual : std::min(usual, kCollectorRetry);
@@ -270,8 +270,16 @@ Job<> CutTaker::collect() {
     }
     x_kept_from = result.oldest_kept->number;
     x_pinned_topics = std::move(result.pinned_topics);
-    log_debug("backup", "{} objects that are older than {} are deleted", result.deleted_count,
-              result.oldest_kept->describe());
+    if (result.deleted_count > 0) {
+        constexpr events::Kind kExpired{"backup_expired", "backup", LogLevel::info,
+                                        events::Weight::change};
+        x_context.services.events.emit(
+            {kExpired, events::of_cluster("backup"), "old cuts are deleted",
+             fmt::format("{} objects that are older than {}", result.deleted_count,
+                         result.oldest_kept->describe()),
+             fmt::format("of millrace.backup.retention.ms={}",
+                         x_context.broker.settings().retention_ms)});
+    }
     if (!result.reads_other_clusters && result.oldest_kept->is_whole) {
         CO_TRY(co_await release_origin(*result.oldest_kept));
     }
@@ -279,7 +287,7 @@ Job<> CutTaker::collect() {
 }
 
 Job<> CutTaker::release_origin(archive::CutName oldest_kept) {
-    const std::vector<kafka::RestoreOrder> orders = x_context.watch.record().restores;
+    const std::vector<kafka::RestoreOrder> orders = x_context.watch.value().restores;
     for (const kafka::RestoreOrder& order : orders) {
         if (order.origins.empty() || order.opened_ms < 0 ||
             order.opened_ms >= oldest_kept.time_ms) {
@@ -304,7 +312,7 @@ Job<> CutTaker::release_stray_pins(std::vector<archive::Pin> pins) {
     const std::string own = bucket::cluster_directory(x_backup.cluster_id()) + ".";
     const auto is_needed = [&](const archive::Pin& pin) {
         return !pin.owner.starts_with(own) ||
-               std::ranges::any_of(x_context.watch.record().restores, [&](const auto& order) {
+               std::ranges::any_of(x_context.watch.value().restores, [&](const auto& order) {
                    return is_running(order) &&
                           pin_of(order, x_backup.cluster_id(), false).owner == pin.owner;
                });

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/metadata/zk_paths.h"
+#include "broker/settings/topic_values.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -55,8 +56,8 @@ std::vector<archive::KnownTopic> known_topics(const api::Services& services) {
             topic.replica_count = static_cast<std::int16_t>(
                 std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
         }
-        topic.is_left_out =
-            restore_floor(services.cluster.config_of(controller::paths::topic_entity(name))) > 0;
+        topic.is_left_out = services.cluster.config_of(controller::paths::topic_entity(name))
+                                .contains(std::string(settings::kRestoreSetting));
     }
     return topics;
 }
@@ -101,7 +102,7 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
         if (count_answered(released) == count_answered(brokers)) {
             break;
         }
-        CO_TRY(co_await context.broker.after(kHoldRetry));
+        CO_TRY(co_await jobs::after(context.broker.loop(), kHoldRetry));
     }
     const Bodies reports = CO_TRY(co_await ask_all(context, released, Work::report, order));
     instant.topics = merge_topics(std::move(instant.topics), known_topics(context.services));

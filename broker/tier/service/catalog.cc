@@ -51,13 +51,29 @@ Future<> Catalog::look_up(const log::LookUpRange& range, log::LookUpWork work) c
     });
 }
 
-void Catalog::raise_start(std::int64_t offset) const {
-    if (const auto held = partition()) {
-        offset = std::min(offset, (*held)->high_watermark());
-        if (offset > (*held)->log().log_start_offset()) {
-            (void)(*held)->delete_records_before(offset);
-        }
+void Catalog::raise_start(std::int64_t offset, std::string why) const {
+    constexpr events::Kind kDeleted{"tier_records_deleted", "tier", LogLevel::info,
+                                    events::Weight::audit};
+    replica::Partition* held = partition().value_or(nullptr);
+    if (held == nullptr) {
+        return;
     }
+    const std::int64_t before = held->log().log_start_offset();
+    offset = std::min(offset, held->high_watermark());
+    if (offset > before) {
+        (void)held->delete_records_before(offset);
+    }
+    if (const std::int64_t start = held->log().log_start_offset();
+        start > before && held->leads()) {
+        emit(kDeleted, "tiered records are deleted",
+             fmt::format("offsets {} to {}", before, start - 1), std::move(why));
+    }
+}
+
+void Catalog::emit(const events::Kind& kind, std::string what, std::string detail,
+                   std::string why) const {
+    x_context.services.events.emit(
+        {kind, events::of_partition(x_key.id), std::move(what), std::move(detail), std::move(why)});
 }
 
 Job<> Catalog::read_head() {

@@ -45,8 +45,11 @@ class Catalog {
     Result<log::PartitionLog*> log() const;
     // Runs work on a read thread of the log, and must own all that it uses.
     Future<> look_up(const log::LookUpRange& range, log::LookUpWork work) const;
-    // Raises the start of the log, as far as its high watermark allows.
-    void raise_start(std::int64_t offset) const;
+    // Raises the start of the log, as far as its high watermark allows. A leader tells why.
+    void raise_start(std::int64_t offset,
+                     std::string why = "an earlier leader has deleted them from the bucket") const;
+    void emit(const events::Kind& kind, std::string what, std::string detail,
+              std::string why) const;
 
     // As it was last read or written. Nothing before that; a default head if there is no znode.
     const std::optional<bucket::Head>& head() const { return x_head; }

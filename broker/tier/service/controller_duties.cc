@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/api/call/backups.h"
+#include "broker/cluster/node_feature.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/limited_log.h"
@@ -17,13 +18,13 @@ constexpr Duration kControllerPassEvery = 2s;
 constexpr Duration kControllerRetry = 10s;
 constexpr std::int32_t kRaiseTimeoutMs = 10'000;
 
+constexpr events::Kind kTopicObjectsDeleted{"tier_objects_deleted", "tier", LogLevel::info,
+                                            events::Weight::audit};
+
 }  // namespace
 
-// A controller that did not know all topics could not tell which of them are gone.
 bool ControllerDuties::is_in_charge() const {
-    return x_heads.knows_topics() && x_services.cluster.is_controller() &&
-           x_services.metadata.has_all_topics() &&
-           x_services.metadata.controller_id() == x_services.broker_id;
+    return x_heads.knows_topics() && server::is_informed_controller(x_services);
 }
 
 bool ControllerDuties::is_tiered(const std::string& topic) const {
@@ -132,7 +133,9 @@ Job<> ControllerDuties::purge(kafka::Uuid id) {
         count += page.objects.size();
         CO_TRY(co_await remove_objects(id, std::move(page)));
     }
-    log_info("tier", "the {} objects of the deleted topic {} are deleted", count, id.to_string());
+    x_services.events.emit({kTopicObjectsDeleted, events::of_cluster("topic id " + id.to_string()),
+                            "its objects in the bucket are deleted",
+                            fmt::format("{} objects", count), "the topic was deleted"});
     co_return {};
 }
 

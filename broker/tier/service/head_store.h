@@ -3,17 +3,15 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/znodes.h"
 #include "broker/tier/format/head.h"
 #include "broker/tier/format/store_access.h"
 #include "lib/jobs/turns.h"
 #include "lib/kafka/ids.h"
-#include "lib/zk/client.h"
 
 namespace millrace::broker::tier {
 
@@ -33,10 +31,12 @@ class HeadStore {
     // Gets a default head if there is no znode. An error leaves the znode as it is.
     using Edit = std::function<Status(bucket::Head&)>;
 
-    // Both references stay valid until detach.
-    void attach(zk::Client& client, server::CoordinatorReads& reads);
-    void detach();
-    bool is_attached() const { return x_client != nullptr; }
+    explicit HeadStore(server::Znodes znodes) : x_znodes(std::move(znodes)) {}
+
+    // Begins to follow the topics, if there is a session and they are not followed yet.
+    void attach();
+    void detach() { x_is_attached = x_knows_topics = false; }
+    bool is_attached() const { return x_is_attached; }
 
     // False until the next two have been read in this session.
     bool knows_topics() const { return x_knows_topics; }
@@ -49,28 +49,17 @@ class HeadStore {
     Job<bucket::Head> update(PartitionKey key, Edit edit);
     // Errors: also conflict, if the head has another owner.
     Job<> remove(PartitionKey key, bucket::Stamp owner);
-    // Does nothing if one of its partitions has a head.
+
+    // Only the controller can do these two. The first does nothing if one partition has a head.
     Job<> remove_empty_topic(kafka::Uuid id);
     // Removes its heads, and the note of its deletion last.
     Job<> remove_deleted_topic(kafka::Uuid id);
 
  private:
-    struct Stored {
-        std::optional<bucket::Head> head = std::nullopt;
-        std::int32_t version = 0;
-    };
-
     void watch();
-    template <class T, class Call>
-    Future<zk::Answer<T>> ask(Call call);
-    Job<Stored> read_stored(PartitionKey key);
-    Job<bool> create(std::string path, Bytes data);
-    Job<> remove_node(std::string path);
 
-    zk::Client* x_client = nullptr;
-    server::CoordinatorReads* x_reads = nullptr;
-    std::map<std::uint64_t, std::function<void()>> x_open;  // each fails one request
-    std::uint64_t x_requests = 0;
+    server::Znodes x_znodes;
+    bool x_is_attached = false;
     bool x_knows_topics = false;
     std::set<kafka::Uuid> x_topics;
     std::set<kafka::Uuid> x_deleted_topics;

@@ -45,6 +45,17 @@ void keep_first_error(Status& first, Status next) {
     }
 }
 
+using events::Weight;
+constexpr events::Kind kLeadsEmpty{"tier_log_lost", "tier", LogLevel::warning, Weight::loss};
+constexpr events::Kind kRemoteSetAside{"tier_records_set_aside", "tier", LogLevel::warning,
+                                       Weight::loss};
+constexpr events::Kind kBucketLeft{"tier_ended", "tier", LogLevel::info, Weight::audit};
+
+std::string retention_cause(const bucket::Expiry& expiry) {
+    return fmt::format("of the retention with retention.ms={} and retention.bytes={}",
+                       expiry.retention_ms, expiry.retention_bytes);
+}
+
 }  // namespace
 
 bool LeaderDuties::has_followed_cut(const log::PartitionLog& log) const {
@@ -102,10 +113,12 @@ Job<> LeaderDuties::pass() {
 // Once all of the remote part has expired, the retention of the local segments takes over.
 void LeaderDuties::expire_without_store() const {
     const auto log = x_ledger.led_log();
-    if (log && x_catalog.head_fits(**log) &&
-        expiry_of(**log, x_catalog.context().runtime.loop.wall_now())
-            .is_too_old(x_catalog.head()->newest_millis)) {
-        x_catalog.raise_start(x_catalog.head()->figures.end);
+    if (!log || !x_catalog.head_fits(**log)) {
+        return;
+    }
+    const bucket::Expiry expiry = expiry_of(**log, x_catalog.context().runtime.loop.wall_now());
+    if (expiry.is_too_old(x_catalog.head()->newest_millis)) {
+        x_catalog.raise_start(x_catalog.head()->figures.end, retention_cause(expiry));
     }
 }
 
@@ -146,10 +159,9 @@ Job<> LeaderDuties::continue_from_bucket() {
     if (is_restored) {
         co_return {};
     }
-    log_warning("tier",
-                "{} leads with an empty log, and goes on at offset {}, behind the records in the "
-                "bucket. Records that were never uploaded are lost",
-                x_catalog.key().id.to_string(), end);
+    x_catalog.emit(kLeadsEmpty, "records that were never uploaded are lost",
+                   fmt::format("the log continues at offset {}, after those in the bucket", end),
+                   "this broker leads with an empty log");
     co_return {};
 }
 
@@ -203,11 +215,11 @@ Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const buck
     }
     CO_TRY(co_await x_ledger.commit(std::move(next), {}));
     x_ledger.expect_orphans();
-    log_warning(
-        "tier",
-        "{}: the bucket had records up to offset {}, and this log shares them up to {}. The "
-        "others are set aside there until retention passes them",
-        x_catalog.key().id.to_string(), manifest->current.end(), agreed);
+    x_catalog.emit(
+        kRemoteSetAside, "records in the bucket are set aside there until retention passes them",
+        fmt::format("it had records up to offset {}, and this log shares them up to {}",
+                    manifest->current.end(), agreed),
+        "the leader lacks them, as after an unclean election or the truncation of a mirror");
     co_return {};
 }
 
@@ -241,9 +253,7 @@ Job<> LeaderDuties::apply_retention() {
         (void)std::ranges::all_of(lineage.recent, take);
     }
     if (start > lineage.start && start > CO_TRY(x_ledger.led_log())->log_start_offset()) {
-        log_info("tier", "{}: the records below offset {} are deleted by retention",
-                 x_catalog.key().id.to_string(), start);
-        x_catalog.raise_start(start);
+        x_catalog.raise_start(start, retention_cause(expiry));
     }
     co_return result;
 }
@@ -396,9 +406,10 @@ Job<> LeaderDuties::give_up() {
         co_return {};
     }
     if (x_catalog.head()->has_manifest) {
-        log_info("tier", "{}: no replica needs the bucket any more, and its objects are deleted",
-                 x_catalog.key().id.to_string());
-        co_return co_await x_ledger.commit_nothing();
+        CO_TRY(co_await x_ledger.commit_nothing());
+        x_catalog.emit(kBucketLeft, "its objects are deleted", "",
+                       "no replica needs the bucket any more");
+        co_return {};
     }
     if (x_ledger.is_clean()) {
         CO_TRY(co_await x_ledger.close());

@@ -121,9 +121,8 @@ Job<> ReplicaDuties::leave_bucket() {
     }
     x_room.reset();
     if (log->has_remote_part() && !log->config().is_retention_held) {
-        log_info("tier", "{}: the records below offset {} are deleted with the remote part",
-                 log->partition().to_string(), log->local_start_offset());
-        x_catalog.raise_start(log->local_start_offset());
+        x_catalog.raise_start(log->local_start_offset(),
+                              "tiering was switched off with remote.log.delete.on.disable=true");
     }
     if (log->has_remote_part()) {
         co_return fail(Errc::conflict, "the records in the bucket may not be deleted yet");

@@ -20,8 +20,9 @@ constexpr Duration kTickPausePerReplica = 1ms;
 
 class BrokerTier final : public TierService {
  public:
-    BrokerTier(runtime::Runtime runtime, std::unique_ptr<object_store::Store> store)
-        : x_runtime(runtime), x_unconnected_store(std::move(store)) {}
+    BrokerTier(runtime::Runtime runtime, const server::Znodes& znodes,
+               std::unique_ptr<object_store::Store> store)
+        : x_runtime(runtime), x_unconnected_store(std::move(store)), x_heads(znodes) {}
     ~BrokerTier() override {
         stop();
         if (x_context) {
@@ -47,14 +48,8 @@ class BrokerTier final : public TierService {
                                .on_level = [this] { wake(); },
                                .report = [this](kafka::Dependents& out) { report(out); }});
     }
-    void attach(zk::Client& client, server::CoordinatorReads& reads) override {
-        x_session = {&client, &reads};
-        wake();
-    }
-    void detach() override {
-        x_session = {};
-        x_heads.detach();
-    }
+    void attach() override { wake(); }
+    void detach() override { x_heads.detach(); }
     void start() override {
         x_is_started = true;
         wake();
@@ -96,9 +91,7 @@ class BrokerTier final : public TierService {
             !features.is_being_lowered(kafka::Feature::tier)) {
             return;
         }
-        if (x_session.first != nullptr && !x_heads.is_attached()) {
-            x_heads.attach(*x_session.first, *x_session.second);
-        }
+        x_heads.attach();
         if (x_is_started && x_timer == runtime::TimerId::none) {
             tick();
         }
@@ -182,7 +175,6 @@ class BrokerTier final : public TierService {
     runtime::Runtime x_runtime;
     std::unique_ptr<object_store::Store> x_unconnected_store;
     api::Services* x_services = nullptr;
-    std::pair<zk::Client*, server::CoordinatorReads*> x_session;
     HeadStore x_heads;
     std::unique_ptr<TierContext> x_context;  // null without a bucket
     std::optional<ControllerDuties> x_controller;
@@ -197,16 +189,18 @@ class BrokerTier final : public TierService {
 }  // namespace
 
 Result<std::unique_ptr<TierService>> TierService::make(runtime::Runtime runtime,
+                                                       const server::Znodes& znodes,
                                                        const Config& config) {
     if (!config.boolean("remote.log.storage.system.enable")) {
-        return std::make_unique<BrokerTier>(runtime, nullptr);
+        return std::make_unique<BrokerTier>(runtime, znodes, nullptr);
     }
     const auto setting = [&config](std::string_view name) -> std::optional<std::string> {
         const auto found = config.values().find(name);
         const bool is_given = found != config.values().end() && !found->second.text.empty();
         return is_given ? std::optional(found->second.text) : std::nullopt;
     };
-    return std::make_unique<BrokerTier>(runtime, TRY(object_store::open_store(runtime, setting)));
+    return std::make_unique<BrokerTier>(runtime, znodes,
+                                        TRY(object_store::open_store(runtime, setting)));
 }
 
 }  // namespace millrace::broker::tier

@@ -7,28 +7,21 @@
 #include <vector>
 
 #include "broker/api/call/services.h"
-#include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/node_feature.h"
 #include "broker/tier/service/statistics.h"
 #include "lib/runtime/runtime.h"
 
 namespace millrace::broker::tier {
 
-class TierService {
+class TierService : public server::NodeFeature {
  public:
     // Errors: invalid_argument, if the settings of the bucket are wrong or missing.
     static Result<std::unique_ptr<TierService>> make(runtime::Runtime runtime,
+                                                     const server::Znodes& znodes,
                                                      const Config& config);
-    virtual ~TierService() = default;
 
     // The services outlive this object. It comes before all other calls.
     virtual void connect(api::Services& services) = 0;
-    // Both references stay valid until detach.
-    virtual void attach(zk::Client& client, server::CoordinatorReads& reads) = 0;
-    virtual void detach() = 0;
-    // The settings of topics are known, and the broker is about to serve.
-    virtual void start() = 0;
-    // Nothing is changed any more: the logs are about to be closed.
-    virtual void stop() = 0;
 
     // The replicas that are tiered or still have a remote part, sorted by topic and partition.
     virtual std::vector<PartitionReport> partitions() const = 0;

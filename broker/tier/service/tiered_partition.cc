@@ -11,9 +11,7 @@ namespace millrace::broker::tier {
 namespace {
 
 constexpr std::size_t kReadsMax = 20'000;  // of the whole broker
-constexpr Duration kFirstPause = 250ms;
-constexpr Duration kPauseMax = 30s;
-constexpr Duration kErrorDelay = 250ms;  // Java's consumer repeats a failed fetch without a pause
+constexpr Duration kErrorDelay = 250ms;    // Java's consumer repeats a failed fetch without a pause
 constexpr Duration kProblemLoggedEvery = 300s;
 
 }  // namespace
@@ -41,8 +39,8 @@ void TieredPartition::tick() {
         if (epoch >= 0) {
             x_leader.emplace(x_catalog, epoch);
         }
-        x_due = x_retry_at = {};
-        x_pause = {};
+        x_due = {};
+        x_retry.reset();
         x_problem.clear();
     }
     if (x_leader && !x_leader->pass_result() &&
@@ -51,10 +49,11 @@ void TieredPartition::tick() {
     }
     // Until it has a leader, the settings of the replica may not have been read.
     const Instant now = x_catalog.context().now();
-    if (x_pass.size() > 0 || now < x_retry_at || (!partition.leads() && !partition.follows())) {
+    if (x_pass.size() > 0 || now < x_retry.until() ||
+        (!partition.leads() && !partition.follows())) {
         return;
     }
-    if (now >= x_due || x_pause > Duration() || x_replica.is_urgent(partition.log()) ||
+    if (now >= x_due || x_retry.is_failing() || x_replica.is_urgent(partition.log()) ||
         (x_leader && x_leader->is_urgent(partition.log()))) {
         x_due = now + x_catalog.context().settings.task_interval;
         x_pass.start(pass(), [this](const Status& status) { passed(status); });
@@ -86,10 +85,8 @@ void TieredPartition::passed(const Status& status) {
     const Duration pause_max =
         std::clamp(x_catalog.context().settings.task_interval, kFirstPause, kPauseMax);
     const bool is_conflict = !status && status.error().code == Errc::conflict;
-    x_pause = status ? Duration()
-                     : std::clamp(2 * x_pause, kFirstPause,
-                                  is_conflict ? std::min<Duration>(pause_max, 2s) : pause_max);
-    x_retry_at = now + x_pause;
+    status ? x_retry.reset()
+           : x_retry.failed(now, is_conflict ? std::min<Duration>(pause_max, 2s) : pause_max);
     if (is_conflict) {
         log_debug("tier", "{}: {}", key().id.to_string(), status.error().message);
         return;

@@ -7,6 +7,7 @@
 #include "broker/tier/service/leader_duties.h"
 #include "broker/tier/service/remote_reader.h"
 #include "broker/tier/service/replica_duties.h"
+#include "lib/base/backoff.h"
 
 namespace millrace::broker::tier {
 
@@ -36,6 +37,9 @@ class TieredPartition final : public log::RemotePart,
     bool has_followed_cut() const override;
 
  private:
+    static constexpr Duration kFirstPause = 250ms;
+    static constexpr Duration kPauseMax = 30s;
+
     template <class T>
     void answer(Job<T> job, Done<T> done);
     Job<> pass();
@@ -49,9 +53,8 @@ class TieredPartition final : public log::RemotePart,
     ReplicaDuties x_replica{x_catalog};
     std::optional<LeaderDuties> x_leader;
     bool x_is_stopped = false;
-    Instant x_due{};       // of the next regular pass
-    Instant x_retry_at{};  // no pass begins earlier
-    Duration x_pause{};    // after the last failure; 0 after a success
+    Instant x_due{};  // of the next regular pass
+    Backoff x_retry{kFirstPause, kPauseMax};
     std::string x_problem;
     Instant x_problem_logged_at{};
     jobs::Jobs x_pass;

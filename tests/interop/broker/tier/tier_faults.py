@@ -180,7 +180,7 @@ def lost_only_disk(rig):
     shutil.rmtree(site.brokers[0].data)
     del site.ledger.records[place][local:]
     site.start().fill(place)
-    site.await_log(f"{place} leads with an empty log")
+    site.await_log(f"{place}: records that were never uploaded are lost .* leads with an empty log")
     rig.checks.equal("the only replica goes on behind the bucket", site.ledger.records[place][local]["offset"], local)
     site.await_remote(place)
     site.assert_whole(place)
