@@ -11,6 +11,13 @@ bool lacks_descriptors(const Result<std::unique_ptr<runtime::File>>& opened) {
                   : opened.error().code == Errc::busy;
 }
 
+// Whether somebody has removed the file, or put a copy in its place that lacks later writes.
+bool is_displaced(runtime::FileSystem& files, const OpenFiles::Descriptor& open) {
+    const std::uint64_t size = open.file->size().value_or(0);
+    const auto named = files.open(open.path, runtime::OpenMode::read);
+    return named ? (*named)->size().value_or(size) < size : named.error().code == Errc::not_found;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<OpenFiles::Descriptor>> OpenFiles::open(const std::string& path) {
@@ -70,7 +77,7 @@ void OpenFiles::close_idle() {
     const Cache busy = x_cache;
     lock.unlock();
     for (const auto& [number, descriptor] : busy) {
-        if (!x_files.is_present(descriptor->path).value_or(true)) {
+        if (is_displaced(x_files, *descriptor)) {
             forget(*descriptor);
         }
     }

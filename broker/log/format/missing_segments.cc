@@ -220,6 +220,10 @@ class CensusTaker {
         if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
+        if (is_listed && !may_be_merged && x_list.sizes.contains(next) &&
+            x_list.sizes.at(before) > 0 && x_list.sizes.at(before) < size) {
+            x_census.grown.insert(*x_list.sizes.find(before));
+        }
         const std::int64_t cleaned_to = std::max(x_facts.cleaned_to, x_list.cleaned_to);
         if (size == 0 && is_listed && !has_listed_size && before >= cleaned_to && next > x_start &&
             next <= x_facts.synced_end && !has_deleted(before, next)) {

@@ -29,6 +29,7 @@ struct SegmentCensus {
     SegmentSizes present;
     SegmentSizes missing;            // before the last present one; an unknown size is 0
     std::set<std::int64_t> emptied;  // present, but the list says that they had records
+    SegmentSizes grown;              // the listed sizes of closed segments whose files are larger
     // Closed segments whose size and successor are as listed. A gap behind them is no lost write.
     std::set<std::int64_t> complete;
     // Gaps above the cleaner's checkpoint between two segments that lack no offset. A Java follower

@@ -17,8 +17,16 @@ inline constexpr std::string_view kKeptSuffix = ".kept";
 struct Doubts {
     // See SegmentCensus::doubtful. The log is not compacted until judge_gaps has emptied this.
     std::map<std::int64_t, std::int64_t> gaps;
+    // See SegmentCensus::grown. The key has the base offset and the size of the file.
+    std::map<std::pair<std::int64_t, std::uint64_t>, std::uint64_t> listed_sizes;
     // The names that end in kKeptSuffix. While there is one, the log start deletes no segment.
     std::vector<std::string> kept_files;
+
+    // Bytes that somebody has added to a file must not make retention delete records.
+    std::uint64_t trusted_size(std::int64_t base_offset, std::uint64_t size) const {
+        const auto listed = listed_sizes.find({base_offset, size});
+        return listed == listed_sizes.end() ? size : listed->second;
+    }
 };
 
 // Makes damage of the doubtful gaps, unless the log is the only replica of a compacted partition.

@@ -261,6 +261,24 @@ Status restore_tier_mark(LogParts& log, const SegmentCensus& census, LoadHints& 
     return log.tier().write_mark(mark);
 }
 
+// No checksum covers the stored start, and all replicas would delete up to it. A clean shutdown
+// leaves the first leader epoch at the same offset.
+void confirm_start(const LogParts& log, LoadHints& hints) {
+    if (!hints.clean || log.tier().is_marked() || log.epochs().entries().empty() ||
+        hints.log_start_offset > hints.recovery_point) {
+        return;
+    }
+    if (const std::int64_t start = log.epochs().entries().front().start_offset;
+        start < hints.log_start_offset) {
+        log_warning(
+            "log",
+            "{} begins at offset {}, but {} says {}. The log keeps the records between them; "
+            "repeat DeleteRecords if they were deleted",
+            log.path_of(kLeaderEpochFile), start, kLogStartFile, hints.log_start_offset);
+        hints.log_start_offset = start;
+    }
+}
+
 Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
     // Logs are opened on several threads, which cannot share the generator of the loop.
     Random random(hints.jitter_seed);
@@ -280,6 +298,7 @@ Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
     }
     content.has_epochs = content.has_epochs && TRY(load_epochs(log));
     TRY(restore_tier_mark(log, census, hints));
+    confirm_start(log, hints);
     if (content.has_metadata) {
         TRY(load_topic_id(log));
     }

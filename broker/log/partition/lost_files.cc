@@ -26,7 +26,9 @@ SegmentList list_of(const LogParts& log) {
             // Without its size, the next start examines the gap behind a segment again.
             const bool is_open =
                 segment.get() == &segments.active() || log.doubts().gaps.contains(base_offset);
-            list.sizes.emplace_hint(list.sizes.end(), base_offset, is_open ? 0 : segment->size());
+            list.sizes.emplace_hint(
+                list.sizes.end(), base_offset,
+                is_open ? 0 : log.doubts().trusted_size(base_offset, segment->size()));
         }
     }
     return list;
@@ -145,6 +147,9 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
     }
     content.compacted.merge(census.complete);
     log.doubts().gaps = census.doubtful;
+    for (const auto& [base_offset, size] : census.grown) {
+        log.doubts().listed_sizes[{base_offset, census.present.at(base_offset)}] = size;
+    }
     for (const runtime::DirectoryEntry& entry : content.entries) {
         if (entry.name.ends_with(kKeptSuffix)) {
             log.doubts().kept_files.push_back(entry.name);

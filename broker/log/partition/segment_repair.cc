@@ -277,6 +277,7 @@ Status SegmentRepair::install_files(LogParts& log) {
         has_new_epochs |= log.epochs().amend(start);
     }
     if (has_new_epochs) {
+        (void)log.epochs().truncate_start(log.segments().start_offset());
         // The queue stores them before the rename. A sync that is running may write the old ones,
         // and uses the usual temporary name.
         const std::string name = fmt::format("{}.repaired", kLeaderEpochFile);

@@ -289,6 +289,39 @@ TEST_CASE("A transaction index that has become shorter does not pass for complet
     REQUIRE_FALSE(index.all());
 }
 
+TEST_CASE("Bytes that were added to a closed segment do not count for retention") {
+    Replica own;
+    own.end(true);
+    own.change(file_of(20), [](Bytes& bytes) { bytes.resize(100'000); });
+    own.start();
+    own.end(true);
+    own.start();
+    LogConfig config = own.log().config();
+    config.retention_ms = -1;
+    config.retention_bytes = 50'000;
+    own.log().set_config(config);
+    (void)own.retain(own.log());
+    REQUIRE(own.log().log_start_offset() == 0);
+}
+
+TEST_CASE("A stored start that the leader epochs contradict deletes nothing") {
+    Replica own;
+    REQUIRE(own.log().advance_log_start_offset(1));
+    own.end(true);
+    own.files.put("/logs/log-start-offset-checkpoint", as_bytes("0\n1\nt 0 9\n"));
+    own.start();
+    REQUIRE(own.log().log_start_offset() == 1);
+}
+
+TEST_CASE("Appends do not go on into a file that a copy has replaced") {
+    Replica own;
+    REQUIRE(own.files.replace_file(file_of(30), Bytes(own.files.contents(file_of(30)))));
+    own.fill(1);
+    own.log().parts().context().writer.open_files()->close_idle();
+    own.fill(1);
+    REQUIRE(own.files.contents(file_of(30)).size() == 7 * own.batch_bytes);
+}
+
 TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
     const bool truncates = GENERATE(false, true);
     const bool loses_power = GENERATE(false, true);
