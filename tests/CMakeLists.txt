@@ -54,6 +54,7 @@ millrace_unit_test(coordinator_zab FOLDERS coordinator/zab LINK tests_support)
 millrace_unit_test(coordinator_server FOLDERS coordinator/database coordinator/clients coordinator/quorum coordinator/server coordinator/admin coordinator/settings
   coordinator/backup LINK tests_support)
 
+millrace_unit_test(broker_events FOLDERS broker/events LINK tests_support)
 millrace_unit_test(broker_journal FOLDERS broker/journal)
 millrace_unit_test(broker_log FOLDERS broker/log LINK tests_support)
 millrace_unit_test(broker_replica FOLDERS broker/replica LINK tests_support)

@@ -335,6 +335,7 @@ millrace_interop_test(patroni_failover 500 FOREIGN LONG ${OPERATOR} ${CMAKE_SOUR
 
 millrace_interop_test(cli_tools 200 ${BIN})
 millrace_interop_test(cli_scripts 120 QUICK ${BIN})
+millrace_interop_test(cli_refusals 120 ${BIN})
 millrace_interop_test(cli_load 300 ${BIN})
 millrace_interop_test(cli_load.java 900 FOREIGN LONG ${BIN} java)
 millrace_interop_test(page_walk.load_tools 70 ${CMAKE_SOURCE_DIR}/docs/operations/load-tools.md ${BIN} "10000 records sent")

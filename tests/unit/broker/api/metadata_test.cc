@@ -59,6 +59,9 @@ TEST_CASE("ApiVersions names DescribeTopicPartitions only while a level is raise
         const bool needs_level = info.key == kafka::DescribeTopicPartitionsRequest::kApiKey;
         REQUIRE((is_listed_when_raised || !needs_level));
         REQUIRE(is_listed_at_zero == (is_listed_when_raised && !needs_level));
+        kafka::FeatureLevels only_backups;
+        only_backups.set(kafka::Feature::backup, 1);
+        REQUIRE(broker::api::is_listed(info, only_backups) == is_listed_at_zero);
     }
 }
 

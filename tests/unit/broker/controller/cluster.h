@@ -143,8 +143,7 @@ inline void Host::take(ControlEffects effects) {
             steps_now = true;
             continue;
         }
-        log.push_back(to_string(effect));
-        queue.push_back(std::move(effect));
+        note(std::move(effect));
     }
     check();
     if (steps_now) {

@@ -179,7 +179,7 @@ TEST_CASE("a topic whose state can never be written does not keep a restarted br
     }
     REQUIRE(one.sent("disconnect 2"));
     REQUIRE(one.controller.state().brokers.contains(2));
-    REQUIRE(std::ranges::count(one.log, "unwritable orders") == 1);
+    REQUIRE(one.reported("orders or its partitions keeps failing") == 1);
 }
 
 TEST_CASE("a successor finishes the creation that its predecessor began") {

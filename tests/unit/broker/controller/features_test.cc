@@ -165,7 +165,7 @@ TEST_CASE("a broker without the features counts as down until lowering is comple
     REQUIRE(cluster.answer_of(first) == "NONE ");
     cluster.create("pinned", R"({"version":1,"partitions":{"0":[3]}})");
     cluster.run();
-    REQUIRE(first.sent("kept out 3"));
+    REQUIRE(first.reported("broker 3 runs ") > 0);
     REQUIRE_FALSE(first.sent("connect 3"));
 
     cluster.dependents(Feature::transaction).leftovers.add("transaction t is open");

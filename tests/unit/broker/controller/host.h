@@ -26,6 +26,11 @@ class Host {
         return std::ranges::any_of(
             log, [&](const std::string& line) { return line.find(text) != std::string::npos; });
     }
+    // Counts the events whose line has this text.
+    std::ptrdiff_t reported(const std::string& text) const {
+        return std::ranges::count_if(event_lines,
+                                     [&](const std::string& line) { return line.contains(text); });
+    }
     std::size_t position(const std::string& text) const {
         const auto at = std::ranges::find_if(
             log, [&](const std::string& line) { return line.find(text) != std::string::npos; });
@@ -39,9 +44,18 @@ class Host {
     Controller controller;
     std::deque<ControlEffect> queue;
     std::vector<std::string> log;
+    std::vector<std::string> event_lines;
     bool stopped = false;
 
  private:
+    void note(ControlEffect effect) {
+        if (std::holds_alternative<events::Event>(effect)) {
+            event_lines.push_back(to_string(effect));
+        } else {
+            log.push_back(to_string(effect));
+            queue.push_back(std::move(effect));
+        }
+    }
     void perform(const ControlEffect& effect);
     void perform(const Write& write);
 };

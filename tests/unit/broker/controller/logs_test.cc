@@ -281,10 +281,10 @@ TEST_CASE("KIP-966: a suspect last member of the ISR waits for every replica") {
     cluster.run();
     cluster.start(1);
     cluster.run();
-    REQUIRE(cluster.active()->sent("awaits 2,3 in t-0"));
+    REQUIRE(cluster.active()->reported("records that brokers 2, 3 still have") > 0);
     cluster.start(3);
     cluster.run();
-    REQUIRE(cluster.active()->sent("awaits 2 in t-0"));
+    REQUIRE(cluster.active()->reported("records that brokers 2 still have") > 0);
     REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
     Controller& controller = cluster.active()->controller;
     SECTION("the longest log leads") {
@@ -304,7 +304,8 @@ TEST_CASE("KIP-966: a suspect last member of the ISR waits for every replica") {
         cluster.active()->take(controller.elect_leaders(ControlToken(1), ElectionKind::unclean,
                                                         {{"t", kafka::PartitionId(0)}}));
         REQUIRE(cluster.elected() == Ids{3});
-        REQUIRE(cluster.active()->sent("gave up 2 for 3 in t-0"));
+        REQUIRE(cluster.active()->reported("t-0: unclean election of broker 3") == 1);
+        REQUIRE(cluster.active()->reported("only brokers 2 have") == 1);
         REQUIRE(controller.unclean_elections() == 1);
     }
 }
@@ -385,7 +386,7 @@ TEST_CASE("a suspect member of the ISR waits for nobody when another member is s
         cluster.silent = {2};
         cluster.run();
         REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
-        REQUIRE(cluster.active()->sent("awaits 3,2 in t-0"));
+        REQUIRE(cluster.active()->reported("records that brokers 3, 2 still have") > 0);
     }
 }
 
@@ -444,7 +445,7 @@ TEST_CASE("a leader whose restart no controller saw is compared with its followe
     cluster.kill(1);
     cluster.start(1);
     REQUIRE(cluster.elected() == Ids{2, 3});
-    REQUIRE(cluster.active()->sent("passed over 1 for 2 in t-0"));
+    REQUIRE(cluster.active()->reported("t-0: broker 2 is elected in place of broker 1") > 0);
 }
 
 TEST_CASE("the death of a leader whose followers have kept running asks nobody") {
