@@ -516,6 +516,12 @@ void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Followe
 }
 
 void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
+    // The cut of a mirror is no loss, but compaction may have removed values that only the records
+    // behind it supersede. The leader has them, or gets them again from the source.
+    if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
+        log.cleaned_to().value_or(0) > new_end) {
+        new_end = std::min(new_end, log.log_start_offset());
+    }
     const auto report = [sink = x_replicas.surroundings().events, id = entry.first,
                          leader = x_options.leader_id, new_end, end = log.log_end_offset()] {
         // A former leader that wrote nothing only forgets its epoch.
@@ -531,13 +537,7 @@ void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t 
             found->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
         }
     });
-    // The cut of a mirror is no loss, but compaction may have removed values that only the records
-    // behind it supersede. The leader has them, or gets them again from the source.
-    if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
-        log.cleaned_to().value_or(0) > new_end) {
-        new_end = std::min(new_end, log.log_start_offset());
-    }
-    // The same holds for a commit marker behind the cut, whose transaction is known only afterwards.
+    // A mirror is also copied again if the cut takes a commit marker, which is known only afterwards.
     auto check_transactions = x_life.guard([this, id = entry.first] {
         const auto followed = x_followed.find(id);
         Partition* partition = followed == x_followed.end() ? nullptr : x_replicas.find(id);
