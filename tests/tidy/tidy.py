@@ -26,6 +26,14 @@ HEAVY_HEADERS = re.compile(r"#include <(nlohmann/json\.hpp|httplib\.h|spdlog/|CL
 # These unit tests are older than the ban on CHECK, and old files get no cleanup.
 TESTS_WITH_CHECK = ("api/follower_test.cc", "api/read_replica_test.cc", "settings/table_test.cc", "zab/broadcast_test.cc", "zab/ensemble.h",
                     "zab/sync_test.cc")
+# The requests that have a typed call, and the modules of the broker that answer them or send them as a replica or a coordinator.
+ADMIN_REQUESTS = re.compile(
+    r"\b(ListOffsets|(Describe|IncrementalAlter)Configs|(Create|Delete)Topics|CreatePartitions|ElectLeaders|FindCoordinator"
+    r"|(Alter|List)PartitionReassignments|(Describe|AlterReplica)LogDirs|(List|Describe|Delete)Groups|(Consumer|Share)GroupDescribe"
+    r"|Offset(Fetch|Commit|Delete)|(Describe|Alter|Delete)ShareGroupOffsets|(List|Describe)Transactions|(Describe|Create|Delete)Acls"
+    r"|(Describe|Alter)(ClientQuotas|UserScramCredentials))Request\b")
+ADMIN_SERVERS = tuple(f"broker/{name}/" for name in "admin api cluster controller drivers group metadata replica txn".split())
+OUTSIDE_THE_BROKER = ("lib/", "coordinator/", "operator/", "registry/", "console/", "cli/", "tests/")
 # (rule, pattern, where it is allowed, what to do instead)
 BANNED = [
     ("threads", re.compile(r"#include <(thread|mutex|atomic|condition_variable|future|shared_mutex)>"),
@@ -43,6 +51,22 @@ BANNED = [
     ("yaml", re.compile(r"#include <yaml-cpp/"), ("operator/kube/yaml.cc",), "use parse_yaml of operator/kube/yaml.h"),
     ("throw", re.compile(r"\bthrow\b [A-Za-z:]+[({]"), ("tests/",), "return a Result"),
     ("log parts", re.compile(r'#include "broker/log/.*log_parts\.h"'), ("broker/log/", "tests/"), "use PartitionLog, and a view to read"),
+    ("admin call", ADMIN_REQUESTS, ("lib/kafka/", "tests/", *ADMIN_SERVERS), "use the typed call of lib/kafka/admin"),
+    ("znodes", re.compile(r"\bzk::Client\b"), ("broker/cluster/", "broker/server/", *OUTSIDE_THE_BROKER), "use Znodes of broker/cluster"),
+    ("compare and set", re.compile(r"::bad_version\b"),
+     ("broker/controller/", "broker/metadata/", "broker/cluster/coordinator_errors.", "broker/server/history_watch.cc",
+      *OUTSIDE_THE_BROKER), "use Znodes::change"),
+    ("coroutine", re.compile(r"\b(promise_type|await_suspend)\b"), ("lib/jobs/",), "use Job and Future of lib/jobs"),
+    ("back-off", re.compile(r"(?i)(pause|delay|retry|back_?off) (\*= 2|= .*(\b2 \* |\* 2\b|\b1\}? << ))"),
+     ("lib/base/backoff.h", "tests/"), "use Backoff of lib/base/backoff.h"),
+    ("http request", re.compile(r" HTTP/1\.[01]\\r"), ("lib/http/connection_pool.cc", "tests/"), "give an HttpRequest to lib/http"),
+    ("http client", re.compile(r"\bmake_http_client\(|<httplib\.h>"),
+     ("lib/http/", "operator/kube/", "console/operator_view.cc", "cli/kube/", "tests/"), "it is for Kubernetes only; use UrlClient"),
+    ("json path", re.compile(r"[jJ]son& value_at\("), ("lib/base/",), "use lib/base/json_path.h"),
+    # These files read the words of S3 stores and of the scheduler, which have no field for the cause, or only rephrase a message.
+    ("wording", re.compile(r'\bmessage(\.(contains|starts_with|ends_with)\(| [!=]= ")'),
+     ("lib/object_store/refusals.cc", "operator/state/machine_reader.cc", "coordinator/settings/config_ensemble.cc", "tests/"),
+     "carry the cause as Errc, Error::peer_code or a field"),
     # Most modules are compiled without unwinding (cmake/toolchain.cmake), so a handler there would never run.
     ("catch", re.compile(r"\bcatch \("), ("lib/", "tests/", "broker/main.cc", "coordinator/main.cc", "operator/main.cc", "cli/main.cc",
                                           "operator/kube/", "operator/local/apiserver/", "registry/protobuf/protobuf.cc"),

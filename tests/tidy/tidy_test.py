@@ -74,6 +74,14 @@ class TidyTest(unittest.TestCase):
             self.assertEqual(faults_of(module("lib/wire", {"a.cc": line + "\n"})), [rule], line)
         self.assertEqual(faults_of(module("lib/runtime", {"a.cc": "#include <thread>\n"})), [])
 
+    def test_shared_code_has_no_second_way(self):
+        for line, rule in [("kafka::OffsetFetchRequest request;", "admin call"), ("zk::Client& x_client;", "znodes"),
+                           ("again = code == zk::ErrorCode::bad_version;", "compare and set"), ("struct promise_type;", "coroutine"),
+                           ("x_pause = std::min(2 * x_pause, kMax);", "back-off"), (r'send("GET / HTTP/1.1\r\n");', "http request"),
+                           ("auto client = make_http_client();", "http client"), ("const Json& value_at(Path path);", "json path"),
+                           ('again = error.message.contains("busy");', "wording")]:
+            self.assertEqual(faults_of(module("broker/link", {"a.cc": line + "\n"})), [rule], line)
+
     def test_each_format_has_one_reader(self):
         for line in "auto a = nlohmann::json::parse(text);", "Json a = Json::parse(text);", "ordered_json::accept(text);":
             self.assertEqual(faults_of(module("lib/sasl", {"a.cc": line + "\n"})), ["json"], line)
