@@ -8,6 +8,7 @@
 #include <span>
 
 #include "console/wording.h"
+#include "lib/kafka/group_state.h"
 
 namespace millrace::console {
 namespace {
@@ -35,7 +36,8 @@ void find_standstill(const Group& group, const Position& position, const Partiti
     if (!group.members.empty()) {
         // The members may have left this topic, or be waiting for a transaction that is not late.
         const bool is_reading =
-            position.is_assigned || (group.state != "Stable" && position.has_moved);
+            position.is_assigned ||
+            (kafka::group_state_of(group.state) != kafka::GroupState::stable && position.has_moved);
         const bool is_tail = result.lag <= kTailMax && log.end.value == position.first_end;
         const bool is_held = log.stable >= 0 && (to_stable == 0 || to_stable == 1);
         if (is_reading && !is_tail && !is_held && pause.is_overdue(kNoProgressPatience)) {
@@ -89,8 +91,8 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
         std::max<std::int64_t>(end - std::max(position.committed, log->start), 0);
     const std::int64_t start = position.log_start >= 0 ? position.log_start : log->start;
     result.lag = position.reported_lag >= 0 ? position.reported_lag : left;
-    const bool has_left =
-        group.state == "Stable" && !group.members.empty() && !position.is_assigned;
+    const bool has_left = kafka::group_state_of(group.state) == kafka::GroupState::stable &&
+                          !group.members.empty() && !position.is_assigned;
     const bool is_only_marker = start == end && start - position.committed == 1;
     if (position.committed < start && !is_only_marker) {
         result.lag = std::min(result.lag, left);

@@ -1,5 +1,6 @@
 #include "operator/api/cluster_link.h"
 
+#include "lib/base/enum_names.h"
 #include "operator/api/shared_fields.h"
 
 namespace millrace::kube_operator::api {
@@ -113,15 +114,24 @@ void describe_link_copy(FieldVisitor& v, ClusterLinkSpec& spec) {
                .max = 32767});
 }
 
+constexpr std::string_view kLinkGoalNames[] = {"", "Mirroring", "Paused", "Promoted", "FailedOver"};
+
+void describe_link_goal(FieldVisitor& v, LinkGoal& goal, const TextField& rule) {
+    std::string word(kLinkGoalNames[static_cast<std::size_t>(goal)]);
+    v.text("state", word, rule);
+    goal = link_goal_of(word);
+}
+
 void describe_link_state(FieldVisitor& v, ClusterLinkSpec& spec) {
-    v.text("state", spec.state,
-           {.doc = "The desired state. Mirroring (the default) copies. Paused stops copying. "
-                   "Promoted makes the topics writable once nothing is missing. FailedOver makes "
-                   "them writable at once, without the source and without what was not copied. "
-                   "The last two end the link, which cannot be undone.",
-            .default_value = kLinkMirroring,
-            .length_max = 16,
-            .allowed = {kLinkMirroring, kLinkPaused, kLinkPromoted, kLinkFailedOver}});
+    describe_link_goal(
+        v, spec.state,
+        {.doc = "The desired state. Mirroring (the default) copies. Paused stops copying. "
+                "Promoted makes the topics writable once nothing is missing. FailedOver makes "
+                "them writable at once, without the source and without what was not copied. "
+                "The last two end the link, which cannot be undone.",
+         .default_value = "Mirroring",
+         .length_max = 16,
+         .allowed = {"Mirroring", "Paused", "Promoted", "FailedOver"}});
     v.objects("cutOvers", spec.cut_overs,
               {.doc = "Topics that are cut over while the link goes on with the others."},
               [](FieldVisitor& item, LinkCutOver& cut_over) {
@@ -130,12 +140,13 @@ void describe_link_state(FieldVisitor& v, ClusterLinkSpec& spec) {
                              .pattern = "^.+$",
                              .length_max = kLinkPatternMax,
                              .required = true});
-                  item.text("state", cut_over.state,
-                            {.doc = "Promoted or FailedOver, as in spec.state. FailedOver applies "
-                                    "once, to the topics that the link has at that time.",
-                             .length_max = 16,
-                             .allowed = {kLinkPromoted, kLinkFailedOver},
-                             .required = true});
+                  describe_link_goal(
+                      item, cut_over.state,
+                      {.doc = "Promoted or FailedOver, as in spec.state. FailedOver applies "
+                              "once, to the topics that the link has at that time.",
+                       .length_max = 16,
+                       .allowed = {"Promoted", "FailedOver"},
+                       .required = true});
               });
     v.integer("quietMillis", spec.quiet_ms,
               {.doc = "For how many milliseconds the source's offsets must stand still before a "
@@ -187,6 +198,10 @@ void describe_link_figures(FieldVisitor& v, LinkFigures& figures) {
 }
 
 }  // namespace
+
+LinkGoal link_goal_of(std::string_view word) {
+    return enum_named<LinkGoal>(kLinkGoalNames, word);
+}
 
 void describe(FieldVisitor& v, ClusterLinkSpec& spec) {
     describe_reference(v, "clusterRef", spec.cluster,

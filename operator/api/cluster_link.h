@@ -7,10 +7,8 @@
 namespace millrace::kube_operator::api {
 
 // The values of spec.state.
-inline constexpr std::string_view kLinkMirroring = "Mirroring";
-inline constexpr std::string_view kLinkPaused = "Paused";
-inline constexpr std::string_view kLinkPromoted = "Promoted";
-inline constexpr std::string_view kLinkFailedOver = "FailedOver";
+enum class LinkGoal : std::uint8_t { unknown, mirroring, paused, promoted, failed_over };
+LinkGoal link_goal_of(std::string_view word);
 
 inline constexpr std::int64_t kStoppedPartitionsMax = 20;  // that a status lists
 inline constexpr std::int64_t kLinkMessageMax = 1024;      // characters
@@ -36,8 +34,8 @@ struct LinkSource {
 };
 
 struct LinkCutOver {
-    std::string topics;  // a pattern
-    std::string state;   // kLinkPromoted or kLinkFailedOver
+    std::string topics;                  // a pattern
+    LinkGoal state = LinkGoal::unknown;  // promoted or failed_over
 };
 
 struct ClusterLinkSpec {
@@ -53,7 +51,7 @@ struct ClusterLinkSpec {
     std::optional<std::int64_t> connections;
     std::optional<std::int64_t> replicas;
     std::optional<std::int64_t> quiet_ms;
-    std::string state;
+    LinkGoal state = LinkGoal::unknown;
     std::vector<LinkCutOver> cut_overs;
     std::string deletion_policy;  // Delete or Retain
 };

@@ -14,6 +14,7 @@
 #include "cli/kafka/admin/group_tables.h"
 #include "cli/kafka/connection/feature_advice.h"
 #include "lib/base/collections.h"
+#include "lib/kafka/group_state.h"
 
 namespace millrace::cli {
 namespace {
@@ -175,14 +176,14 @@ Status print_share_groups(AdminSession& session, const Options& options) {
     for (const std::string& name : TRY(chosen_share_groups(session, options))) {
         std::string why_missing;
         const GroupView group = TRY(describe_share_group(session, name, &why_missing));
-        if (group.state == "Dead") {
+        if (kafka::group_state_of(group.state) == kafka::GroupState::dead) {
             // Kafka's tool exits with status 0 here, as it does for a consumer group.
             fmt::print("{}{}: {}\n", kShareFailure,
                        java_exception(kafka::ErrorCode::group_id_not_found), why_missing);
         } else if (!options.has("members") && !options.has("state")) {
             TRY(print_share_offsets(session, name, verbose));
         } else {
-            if (group.state == "Empty") {
+            if (kafka::group_state_of(group.state) == kafka::GroupState::empty) {
                 fmt::print(stderr, "\nShare group '{}' has no active members.\n", name);
             }
             fmt::print("{}",
@@ -198,11 +199,11 @@ Status print_share_groups(AdminSession& session, const Options& options) {
 // any type, so the type is checked first.
 Result<std::string> delete_share_group(AdminSession& session, const std::string& name) {
     const GroupView group = TRY(describe_share_group(session, name));
-    if (group.state == "Dead") {
+    if (kafka::group_state_of(group.state) == kafka::GroupState::dead) {
         return fmt::format("{}: Group '{}' is not a share group.",
                            java_exception(kafka::ErrorCode::group_id_not_found), name);
     }
-    if (group.state != "Empty") {
+    if (kafka::group_state_of(group.state) != kafka::GroupState::empty) {
         return fmt::format("{}: Share group '{}' is not EMPTY.",
                            java_exception(kafka::ErrorCode::non_empty_group), name);
     }
@@ -236,7 +237,8 @@ Status delete_share_groups(AdminSession& session, const Options& options) {
 Status reset_share_offsets(AdminSession& session, const Options& options) {
     const std::string name = options.text_or("group", "");
     const std::string state = TRY(describe_share_group(session, name)).state;
-    if (state != "Empty" && state != "Dead") {
+    if (kafka::group_state_of(state) != kafka::GroupState::empty &&
+        kafka::group_state_of(state) != kafka::GroupState::dead) {
         return invalid("Share group '{}' is not empty.", name);
     }
     const auto current = [&]() -> Result<CommittedOffsets> {

@@ -32,7 +32,7 @@ bool is_following(kafka::LinkState state) {
 }
 
 bool wants_end(const api::ClusterLinkSpec& spec) {
-    return spec.state == api::kLinkPromoted || spec.state == api::kLinkFailedOver;
+    return spec.state == api::LinkGoal::promoted || spec.state == api::LinkGoal::failed_over;
 }
 
 Mirrors topics_of(const ObservedLink& link, const api::LinkCutOver& entry) {
@@ -55,11 +55,11 @@ bool has_other_settings(const LinkInput& input) {
 
 // An entry is carried out once. It must not fail over a later topic, of which nothing is copied.
 std::optional<LinkRequest> next_failover(const LinkInput& input, api::ClusterLinkStatus& status) {
-    if (input.link.spec.state == api::kLinkFailedOver) {
+    if (input.link.spec.state == api::LinkGoal::failed_over) {
         return LinkRequest{LinkAction::failover};
     }
     for (const api::LinkCutOver& entry : input.link.spec.cut_overs) {
-        if (entry.state != api::kLinkFailedOver ||
+        if (entry.state != api::LinkGoal::failed_over ||
             std::ranges::count(status.failed_over, entry.topics) > 0) {
             continue;
         }
@@ -74,12 +74,12 @@ std::optional<LinkRequest> next_failover(const LinkInput& input, api::ClusterLin
 
 // Whether a topic is being promoted although the spec does not ask for that any more.
 bool has_unwanted_promotion(const api::ClusterLinkSpec& spec, const ObservedLink& link) {
-    if (spec.state == api::kLinkPromoted) {
+    if (spec.state == api::LinkGoal::promoted) {
         return false;
     }
     std::set<const ObservedMirror*> wanted;
     for (const api::LinkCutOver& entry : spec.cut_overs) {
-        if (entry.state == api::kLinkPromoted) {
+        if (entry.state == api::LinkGoal::promoted) {
             std::ranges::copy(topics_of(link, entry), std::inserter(wanted, wanted.end()));
         }
     }
@@ -93,10 +93,10 @@ bool has_unwanted_promotion(const api::ClusterLinkSpec& spec, const ObservedLink
 std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec,
                                                 const ObservedLink& link) {
     const bool is_paused = kafka::link_state_of(link.state) == kafka::LinkState::paused;
-    if (has_unwanted_promotion(spec, link) || (is_paused && spec.state != api::kLinkPaused)) {
+    if (has_unwanted_promotion(spec, link) || (is_paused && spec.state != api::LinkGoal::paused)) {
         return LinkRequest{LinkAction::resume};
     }
-    if (!is_paused && spec.state == api::kLinkPaused) {
+    if (!is_paused && spec.state == api::LinkGoal::paused) {
         return LinkRequest{LinkAction::pause};
     }
     return std::nullopt;
@@ -104,13 +104,13 @@ std::optional<LinkRequest> next_pause_or_resume(const api::ClusterLinkSpec& spec
 
 std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
                                           const ObservedLink& link) {
-    if (spec.state == api::kLinkPromoted) {
+    if (spec.state == api::LinkGoal::promoted) {
         return is_following(kafka::link_state_of(link.state))
                    ? std::optional(LinkRequest{LinkAction::promote})
                    : std::nullopt;
     }
     for (const api::LinkCutOver& entry : spec.cut_overs) {
-        if (entry.state == api::kLinkPromoted &&
+        if (entry.state == api::LinkGoal::promoted &&
             std::ranges::any_of(topics_of(link, entry), is_following, state_of_mirror)) {
             return LinkRequest{LinkAction::promote, entry.topics};
         }
@@ -120,7 +120,7 @@ std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
 
 api::Condition ended_readiness(const api::ClusterLinkSpec& spec, const ObservedLink& link) {
     const std::string state = link_state_name(link.state);
-    if (spec.state == state || spec.state == api::kLinkFailedOver) {
+    if (spec.state == api::link_goal_of(state) || spec.state == api::LinkGoal::failed_over) {
         return condition("Ready", true,
                          kafka::link_state_of(link.state) == kafka::LinkState::promoted
                              ? "Promoted"

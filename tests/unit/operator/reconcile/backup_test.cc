@@ -426,7 +426,7 @@ TEST_CASE("a topic waits for a restore, deletes nothing meanwhile, and then adop
 TEST_CASE("a link does not resume before the restore is confirmed") {
     LinkInput input;
     input.link.metadata.finalizers = {std::string(kLinkFinalizer)};
-    input.link.spec.state = "Mirroring";
+    input.link.spec.state = api::LinkGoal::mirroring;
     input.observed.emplace().state = "paused";
     for (const char* state : {"copying", "unconfirmed", "done"}) {
         input.cluster = in_state(state).cluster;

@@ -20,7 +20,7 @@ LinkInput running(const std::string& wanted = "Mirroring", const std::string& st
     LinkInput input;
     input.link.metadata.name = "old";
     input.link.metadata.finalizers = {std::string(kLinkFinalizer)};
-    input.link.spec = {.cluster = "demo", .topics = "[a-z]", .state = wanted};
+    input.link.spec = {.cluster = "demo", .topics = "[a-z]", .state = api::link_goal_of(wanted)};
     input.link.status.settings_version = input.settings_version = "v1";
     input.cluster.emplace();
     ObservedLink& link = input.observed.emplace();
@@ -98,11 +98,11 @@ TEST_CASE("a link is created after its finalizer, and never for an immediate cut
         REQUIRE(plan_link(input).finalizer == true);
     }
     SECTION("a failover") {
-        input.link.spec.state = "FailedOver";
+        input.link.spec.state = api::LinkGoal::failed_over;
         REQUIRE(reason(plan_link(input)) == "LinkMissing");
     }
     SECTION("a promotion of some topics") {
-        input.link.spec.cut_overs = {{"a", "Promoted"}};
+        input.link.spec.cut_overs = {{"a", api::LinkGoal::promoted}};
         REQUIRE(reason(plan_link(input)) == "LinkMissing");
     }
     SECTION("a cluster without features") {
@@ -121,34 +121,34 @@ TEST_CASE("new credentials and foreign changes are sent, and a failover needs no
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::update});
     input.settings_obstacle = {.type = "Ready", .status = "False", .reason = "NoCredentials"};
     REQUIRE((!plan_link(input).request && reason(plan_link(input)) == "NoCredentials"));
-    input.link.spec.state = "FailedOver";
+    input.link.spec.state = api::LinkGoal::failed_over;
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::failover});
 }
 
 TEST_CASE("the failover of a pattern does not reach a topic that appears later") {
     LinkInput input = running();
-    input.link.spec.cut_overs = {{"b,c", "FailedOver"}};
+    input.link.spec.cut_overs = {{"b,c", api::LinkGoal::failed_over}};
     LinkPlan plan = plan_link(input);
     REQUIRE(plan.request == LinkRequest{LinkAction::failover, "b,c"});
     take_link_answer(input, {}, plan);
     input.link.status = plan.status;
     input.observed->topics = {mirror("b", "failed-over"), mirror("c", "mirroring")};
     REQUIRE_FALSE(plan_link(input).request);
-    input.link.spec.cut_overs = {{GENERATE("typo", "("), "FailedOver"}};
+    input.link.spec.cut_overs = {{GENERATE("typo", "("), api::LinkGoal::failed_over}};
     plan = plan_link(input);
     REQUIRE((!plan.request && reason(plan) == "LinkRefused"));
 }
 
 TEST_CASE("a promotion of some topics is called off when its entry is removed") {
     LinkInput input = running();
-    input.link.spec.cut_overs = {{"b", "Promoted"}};
+    input.link.spec.cut_overs = {{"b", api::LinkGoal::promoted}};
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::promote, "b"});
     input.observed->topics[1].state = "promoting";
     REQUIRE((!plan_link(input).request && reason(plan_link(input)) == "Promoting"));
     input.link.spec.cut_overs.clear();
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::resume});
 
-    input.link.spec.cut_overs = {{"a.b", "Promoted"}};
+    input.link.spec.cut_overs = {{"a.b", api::LinkGoal::promoted}};
     input.observed->topics = {mirror("a.b", "promoted"), mirror("a-b", "mirroring")};
     REQUIRE_FALSE(plan_link(input).request);
 }

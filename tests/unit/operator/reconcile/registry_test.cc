@@ -142,6 +142,15 @@ TEST_CASE_METHOD(WithSchema, "A KafkaSchema on a second site waits for the mirro
     REQUIRE(reason() == "RegistryReadOnly");
 }
 
+TEST_CASE_METHOD(WithSchema, "A missing reference is told by a field, whatever the message says") {
+    SchemaAnswer& answer = input.answers[SchemaRequest::add_version];
+    answer = {.error_code = 42201, .message = "Invalid schema: the reference a is not valid JSON"};
+    REQUIRE(reason() == "SchemaRefused");
+    answer.message = "other words";
+    answer.missing_reference.emplace();
+    REQUIRE(reason() == "ReferenceMissing");
+}
+
 TEST_CASE("A team's subjects and references follow the prefixes of its topics") {
     api::KafkaCluster cluster;
     cluster.spec.allowed_namespaces = {{"shop", {"shop-", "shop_"}, {"public."}}};
