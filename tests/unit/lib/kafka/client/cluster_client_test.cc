@@ -313,6 +313,19 @@ TEST_CASE("a partition that does not exist is named in the failure") {
             "gave up after 60000 ms: no leader for none-0: UNKNOWN_TOPIC_OR_PARTITION (timed_out)");
 }
 
+TEST_CASE("a timeout keeps the code of the last error that was retried") {
+    World world;
+    world.brokers.on<ListGroupsRequest>([](const ListGroupsRequest&, const FakeBrokers::Seen&) {
+        return ListGroupsResponse{.error_code = to_wire(ErrorCode::coordinator_load_in_progress)};
+    });
+    Error error;
+    world.client->call<ListGroupsRequest>(AnyBroker{}, {},
+                                          [&](const auto& response) { error = response.error(); });
+    world.loop.advance(61s);
+    REQUIRE(error.code == Errc::timed_out);
+    REQUIRE(peer_code_of(error) == ErrorCode::coordinator_load_in_progress);
+}
+
 TEST_CASE("an answer with a final error is delivered at once") {
     World world;
     world.brokers.on<ListGroupsRequest>([](const ListGroupsRequest&, const FakeBrokers::Seen&) {
