@@ -62,13 +62,20 @@ void ReportedLosses::look(const std::string& machine, broker::server::Node& node
         } else if (now.start > std::max(before.start, bounds.start)) {
             require_event(id, before, "raises the start of");
         } else if (now.end < before.end) {
-            require_event(id, before, "truncates");
+            known.truncations.try_emplace(id, Truncation{before});
         }
         bounds.start = std::max(bounds.start, now.start);
         if (partition->leads() && partition->leadership().leader_epoch >= bounds.leader_epoch) {
             look_at_leader(*partition, bounds);
         }
     }
+    for (auto& [id, truncation] : known.truncations) {
+        if (--truncation.turns_left == 0) {
+            require_event(id, truncation.before, "has truncated");
+        }
+    }
+    std::erase_if(known.truncations,
+                  [&](const auto& entry) { return explained.contains(entry.first); });
     std::erase_if(known.replicas, [&](const auto& entry) {
         if (entry.second.turn != x_turn) {
             require_event(entry.first, entry.second, "removes");

@@ -36,9 +36,15 @@ class ReportedLosses {
         std::int64_t end = 0;
         std::uint64_t turn = 0;  // in which it was last seen
     };
+    // A truncation is reported in a later turn, which a pause of the process may delay.
+    struct Truncation {
+        Replica before;
+        int turns_left = 500;
+    };
     struct Broker {
         std::int64_t position = 0;  // of the last event that was read
         std::map<kafka::TopicPartition, Replica> replicas;
+        std::map<kafka::TopicPartition, Truncation> truncations;  // without an event so far
     };
 
     // Returns the partitions for which the new events give a reason to remove records.
