@@ -49,8 +49,10 @@ void show_events(Call& call, const ClusterEvents& brokers) {
             continue;
         }
         const auto& events = broker.response.events;
-        const bool is_cut = broker.response.has_more && !events.empty();
-        since = std::max(since, is_cut ? events.front().time_ms : broker.response.started_ms);
+        // Losses are kept longer than other events.
+        const auto oldest = std::ranges::find_if(events, [](auto& one) { return !one.is_loss; });
+        const bool is_cut = broker.response.has_more && oldest != events.end();
+        since = std::max(since, is_cut ? oldest->time_ms : broker.response.started_ms);
         for (const auto& event : events) {
             all.push_back({id, &event});
         }
