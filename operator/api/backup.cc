@@ -56,6 +56,14 @@ void describe_backup_times(FieldVisitor& v, BackupStatus& backup) {
         {.doc = "The time of these figures. They are refreshed once a minute.", .date_time = true});
 }
 
+void describe_restore_phase(FieldVisitor& v, RestoreStatus& restore, const TextField& rule) {
+    std::string word(restore.phase == RestorePhase::unknown ? restore.unknown_phase
+                                                            : name_of(restore.phase));
+    v.text("phase", word, rule);
+    restore.phase = restore_phase_of(word);
+    restore.unknown_phase = restore.phase == RestorePhase::unknown ? word : "";
+}
+
 void describe_restore_outcome(FieldVisitor& v, RestoreStatus& restore) {
     v.text("source", restore.source, {.doc = "The backup that is restored."});
     v.text("time", restore.time,
@@ -114,11 +122,10 @@ void describe_cluster_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatu
     describe_backup_times(v, backup);
     v.end_object();
     v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
-    std::string phase(name_of(restore.phase));
-    v.text("phase", phase,
-           {.doc = "Pending, Checking, Copying, Opening, Unconfirmed, Completed, Failed, Ignored "
-                   "or Abandoned. Clients are served from Unconfirmed on."});
-    restore.phase = restore_phase_of(phase);
+    describe_restore_phase(
+        v, restore,
+        {.doc = "Pending, Checking, Copying, Opening, Unconfirmed, Completed, Failed, Ignored "
+                "or Abandoned. Clients are served from Unconfirmed on."});
     describe_restore_outcome(v, restore);
     v.text("ticket", restore.ticket,
            {.doc = "The ticket of the order, while the controller looks for the cut."});
@@ -166,9 +173,8 @@ void describe_ensemble_backup(FieldVisitor& v, BackupStatus& backup, RestoreStat
     describe_backup_times(v, backup);
     v.end_object();
     v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
-    std::string phase(name_of(restore.phase));
-    v.text("phase", phase, {.doc = "Pending, Completed, Failed, Ignored or Abandoned."});
-    restore.phase = restore_phase_of(phase);
+    describe_restore_phase(v, restore,
+                           {.doc = "Pending, Completed, Failed, Ignored or Abandoned."});
     describe_restore_outcome(v, restore);
     v.end_object();
 }

@@ -70,6 +70,7 @@ constexpr RestorePhase restore_phase_of(std::string_view word) {
 
 struct RestoreStatus {
     RestorePhase phase = RestorePhase::none;
+    std::string unknown_phase{};  // a later release's word, which is written back as it is
     std::string source{};
     std::string time{};
     std::string problem{};

@@ -3,6 +3,7 @@
 #include "lib/base/text.h"
 #include "lib/kafka/admin/link_admin.h"
 #include "operator/clients/link_settings.h"
+#include "operator/kube/json_text.h"
 #include "operator/pki/encoder_secret.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
