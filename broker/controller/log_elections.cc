@@ -1,5 +1,4 @@
 #include "broker/controller/log_elections.h"
-#include "broker/events/event.h"
 
 #include <fmt/ranges.h>
 

@@ -1,5 +1,4 @@
 #include "broker/controller/shutdown_requests.h"
-#include "broker/events/event.h"
 
 #include <algorithm>
 #include <utility>

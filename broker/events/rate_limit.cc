@@ -36,6 +36,7 @@ std::vector<Summary> RateLimit::end_period(WallTime now) {
         Summary summary{.kind = counts.kind,
                         .what = fmt::format("the rate limit has left out {} events", name),
                         .time = now};
+        summary.kind.name = "events_left_out";
         for (const auto& [subject, count] : counts.left_out) {
             summary.items.push_back({subject, fmt::format("{} of them", count)});
         }

@@ -6,6 +6,7 @@
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
 #include "broker/events/recorder.h"
+#include "lib/base/unicode.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -14,7 +15,7 @@ using kafka::DescribeEventsRequest;
 using kafka::DescribeEventsResponse;
 
 constexpr std::size_t kEventBytesMax = 1 << 20;  // One more event may follow in a response.
-constexpr std::size_t kSubjectNameBytesMax = INT16_MAX;
+constexpr std::size_t kSubjectNameBytesMax = 1000;
 
 struct ScopeTerms {
     const char* name;
@@ -90,13 +91,37 @@ std::size_t add_event(DescribeEventsResponse& response, events::Summary summary,
     auto& event = response.events.back();
     summary.items.resize(
         static_cast<std::size_t>(std::clamp(subjects_max, 0, event.subject_count)));
-    for (const auto& [subject, detail] : summary.items) {
+    for (auto& [subject, detail] : summary.items) {
+        for (std::string* name : {&subject.name, &subject.topic}) {
+            name->resize(unicode::prefix(*name, kSubjectNameBytesMax).size());
+        }
         event.subjects.push_back({kScopeTerms.at(std::to_underlying(subject.scope)).name,
-                                  subject.name.substr(0, kSubjectNameBytesMax),
-                                  subject.topic.substr(0, kSubjectNameBytesMax), subject.partition,
-                                  detail});
+                                  subject.name, subject.topic, subject.partition, detail});
     }
     return summary.bytes() + event.text.size();
+}
+
+// Routine events must not hide a loss. So after the newest events, as many older losses may follow.
+void add_events(DescribeEventsResponse& response, const Access& access,
+                const DescribeEventsRequest& request, const auto& summaries) {
+    std::size_t bytes = 0;
+    std::int32_t count = 0;
+    for (const auto& [position, summary] : summaries) {
+        const bool is_loss = summary.kind.weight == events::Weight::loss;
+        auto part =
+            is_loss || !response.has_more ? visible_part(access, request, summary) : std::nullopt;
+        if (part && (bytes >= kEventBytesMax || count >= request.max_events)) {
+            if (std::exchange(response.has_more, true) || request.position >= 0) {
+                return;
+            }
+            bytes = 0;
+            count = 0;
+        }
+        if (part && (is_loss || !response.has_more)) {
+            bytes += add_event(response, *std::move(part), request.max_subjects);
+            ++count;
+        }
+    }
 }
 
 }  // namespace
@@ -111,26 +136,15 @@ void handle_describe_events(Services& services, DescribeEventsRequest request,
     const Access access(services, call);
     DescribeEventsResponse response{.started_ms = services.recorder->started().millis,
                                     .position = recent.last_position()};
-    const auto fill = [&](const auto& summaries) {
-        std::size_t bytes = 0;
-        for (const auto& [position, summary] : summaries) {
-            if (auto part = visible_part(access, request, summary)) {
-                if (bytes >= kEventBytesMax || std::ssize(response.events) >= request.max_events) {
-                    response.has_more = true;
-                    return;
-                }
-                bytes += add_event(response, *std::move(part), request.max_subjects);
-            }
-        }
-    };
     const std::int64_t after =
         request.started_ms == response.started_ms ? std::max<std::int64_t>(request.position, 0) : 0;
     response.has_gap = recent.has_gap_after(after);
     if (request.position < 0) {
-        fill(std::views::reverse(recent.all()));
+        add_events(response, access, request, std::views::reverse(recent.all()));
         std::ranges::reverse(response.events);
     } else {
-        fill(std::ranges::subrange(recent.all().upper_bound(after), recent.all().end()));
+        add_events(response, access, request,
+                   std::ranges::subrange(recent.all().upper_bound(after), recent.all().end()));
         response.position = response.has_more ? response.events.back().position : response.position;
     }
     call.respond(response);

@@ -6,8 +6,7 @@ namespace millrace::broker::api {
 
 namespace {
 
-constexpr events::Kind kFeatureRequested{"feature_requested", "features", LogLevel::info,
-                                         events::Weight::audit};
+constexpr events::Kind kFeatureRequested{"feature_requested", "features"};
 
 }  // namespace
 

@@ -13,8 +13,7 @@ namespace millrace::broker::log {
 
 namespace {
 
-constexpr events::Kind kLogCompacted{"log_compacted", "cleaner", LogLevel::info,
-                                     events::Weight::audit};
+constexpr events::Kind kLogCompacted{"log_compacted", "cleaner"};
 
 constexpr Duration kFullDiskPause = 600s;
 constexpr std::uint64_t kPieceBytesMin = 4096;

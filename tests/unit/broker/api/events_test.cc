@@ -50,6 +50,16 @@ TEST_CASE_METHOD(World, "DescribeEvents continues at a position of the same proc
     REQUIRE(last.error_code == kafka::to_wire(kafka::ErrorCode::invalid_request));
 }
 
+TEST_CASE_METHOD(World, "The newest events do not hide an older loss") {
+    recorder.sink().emit(
+        {{"loss", "topics", LogLevel::warning, Weight::loss}, of_topic("t"), "lost"});
+    for (const char* what : {"five", "six"}) {
+        recorder.sink().emit({kPlain, of_topic("t"), what});
+    }
+    loop.run_until_idle();
+    REQUIRE(seen({.max_events = 1}) == Lines{"lost", "six"});
+}
+
 TEST_CASE_METHOD(World, "DescribeEvents filters by topic, group and kind") {
     REQUIRE(seen({.topic = "secret"}) == Lines{"one", "three"});
     REQUIRE(last.events[0].text == "topic secret: one (secret); requested by User:root from ::1");
