@@ -18,6 +18,7 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::int64_t kFlushCheckMs = 1000;
+constexpr std::int64_t kUsualInitialDelayMs = 30'000;
 constexpr std::uint64_t kLowRetentionSeconds = 5;
 constexpr auto kCurrent = DirectoryLogs::Kind::current;
 constexpr auto kFuture = DirectoryLogs::Kind::future;
@@ -75,7 +76,19 @@ void LogDirectory::State::check_every_second() {
     const bool is_urgent =
         level >= SpaceLevel::full ||
         (level == SpaceLevel::low && ++x_low_seconds % kLowRetentionSeconds == 0);
-    is_urgent&& has_retention_begun ? retention.check() : retention.resume();
+    // An initial delay above the default is a way to keep retention from running.
+    has_retention_begun |=
+        level >= SpaceLevel::full && options().initial_task_delay_ms <= kUsualInitialDelayMs;
+    if (is_urgent && has_retention_begun) {
+        retention.check();
+    } else {
+        retention.resume();
+    }
+    if (level == SpaceLevel::full) {
+        for (const auto& [partition, log] : logs.of(kCurrent)) {
+            roll_for_compaction(log->parts(), space().figures().reserve_bytes / 8);
+        }
+    }
     if (level >= SpaceLevel::full) {
         release_preallocation();
     }

@@ -59,7 +59,13 @@ Status LogFile::create() {
                 return {};
             }
             self->close();
-            TRY(files.open(self->x_queue->disk_path(name), runtime::OpenMode::truncate));
+            const std::string path = self->x_queue->disk_path(name);
+            auto opened = files.open(path, runtime::OpenMode::truncate);
+            // An index that is built again may have a bad inode, or belong to another user.
+            if (!opened && opened.error().code == Errc::io_error && files.remove(path)) {
+                opened = files.open(path, runtime::OpenMode::truncate);
+            }
+            TRY(std::move(opened));
             self->x_disk_name = name;
             return {};
         });
@@ -334,7 +340,8 @@ Error LogFile::classify(Error error) {
     if (error.code == Errc::not_found && written_bytes() > 0) {
         note_harm(Harm::missing);
     }
-    if (!is_failed_read(error)) {
+    // A start refuses wrong permissions, because its recovery would set intact records aside.
+    if (!is_failed_read(error) && !(error.is_denied && x_queue->x_budget)) {
         return error;
     }
     note_harm(Harm::unreadable);
@@ -344,7 +351,8 @@ Error LogFile::classify(Error error) {
     }
     if (count > kUnreadableSegmentsMax) {
         error.message +=
-            fmt::format("; {} segments are unreadable, so replace the disk", count.load());
+            fmt::format("; {} segments are unreadable, so {}", count.load(),
+                        error.is_denied ? "correct their permissions" : "replace the disk");
     } else {
         error.code = Errc::malformed;
     }

@@ -49,6 +49,16 @@ void delete_early_if_stalled(LogParts& log, std::int64_t base_offset) {
     log.queue()->run_if_stalled(std::move(deletion));
 }
 
+void roll_for_compaction(LogParts& log, std::uint64_t bytes) {
+    const Segment& active = log.segments().active();
+    if (log.config().cleanup_compact && active.size() > bytes && log.life().is_working() &&
+        !log.gate().is_blocked() && !log.claims().is_rewriting() &&
+        !log.truncations().is_running() && !active.damage() &&
+        active.base_offset() < log.segments().end_offset()) {
+        (void)log.roller().roll();  // it only queues
+    }
+}
+
 // These calls only queue, and a failure of the queue takes the log offline.
 void write_postponed_files(LogParts& log) {
     if (!log.queue()->has_postponed() || !log.life().is_working()) {

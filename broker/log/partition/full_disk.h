@@ -9,6 +9,10 @@ namespace millrace::broker::log {
 // finds no room, their files are removed ahead of it.
 void delete_early_if_stalled(LogParts& log, std::int64_t base_offset);
 
+// Compaction never touches the active segment, and on a full disk no append would close it. This
+// closes it if it has more than so many bytes.
+void roll_for_compaction(LogParts& log, std::uint64_t bytes);
+
 // Queues the indexes and leader epochs for which the start has found no room.
 void write_postponed_files(LogParts& log);
 

@@ -27,7 +27,10 @@ SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
 
 Result<bool> retain(LogParts& log) {
     const SegmentSet& segments = log.segments();
-    const std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
+    std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
+    for (SegmentFacts& fact : facts) {
+        fact.size = log.doubts().trusted_size(fact.base_offset, fact.size);
+    }
     const RetentionPlan plan =
         plan_retention(facts, log.config(),
                        {.log_start = log.doubts().kept_files.empty() ? segments.start_offset() : 0,

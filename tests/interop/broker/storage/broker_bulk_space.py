@@ -4,6 +4,7 @@
 Usage: broker_bulk_space.py BIN_DIRECTORY
 """
 import contextlib
+import json
 import pathlib
 import subprocess
 import sys
@@ -36,8 +37,8 @@ def stored(broker, topic):
     return sum(path.stat().st_size for path in broker.data.glob(f"{topic}-0/*.log")) // len(RECORDS)
 
 
-def millrace(broker, *words):
-    return subprocess.run([pathlib.Path(sys.argv[1], "millrace"), *words, "--bootstrap-server", broker.address], text=True,
+def millrace(broker, *words, program="millrace"):
+    return subprocess.run([pathlib.Path(sys.argv[1], program), *words, "--bootstrap-server", broker.address], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=2 * SECONDS, check=False)
 
 
@@ -87,10 +88,31 @@ def check_tiering():
 
 def check_link():
     with small_cluster() as (broker,), plain_cluster(sys.argv[1], 1) as (_, (source,)):
-        create(source.start(), "large", 100)
-        millrace(broker, "link", "create", "old", "--source", source.address, "--topics", "large")
+        create(source.start(), "huge", 100)
+        link = ("link", "create", "old", "--source", source.address, "--topics")
+        refusal = millrace(broker, *link, "huge").stdout
+        checks.check("a link is refused with its size", f"needs {100 * len(RECORDS)} bytes" in refusal, refusal)
+        create(source, "large", 10)
+        checks.equal("a link that fits is created", millrace(broker, *link, "large").returncode, 0)
+        write(source, "large", 90)
         check_pause("the link", broker, "bytes are needed")
         checks.check("the link completes", holds_within(lambda: stored(broker, "large") == 100, SECONDS))
+
+
+def check_reassignment():
+    with small_cluster("millrace.disk.reserve.bytes=8000000", count=2) as (broker, leader):
+        create(leader, "large", 50, controller=broker)  # It would fit with the default reserve.
+        moves = broker.folder / "moves.json"
+        moves.write_text(json.dumps({"version": 1, "partitions": [{"topic": "large", "partition": 0, "replicas": [broker.id]}]}))
+
+        def execute():
+            return millrace(broker, "--execute", "--reassignment-json-file", moves, program="kafka-reassign-partitions.sh")
+
+        refusal = execute().stdout
+        checks.check("a reassignment is refused with its size", f"needs {50 * len(RECORDS)} bytes" in refusal, refusal)
+        checks.equal("it has changed nothing", partitions_of(broker, "large")[0]["replica_nodes"], [leader.id])
+        run("mount", "-o", "remount,size=100m", broker.data.parent)
+        checks.equal("it is accepted on the larger volume", execute().returncode, 0)
 
 
 def check_new_replica():
@@ -103,6 +125,6 @@ def check_new_replica():
 
 
 if __name__ == "__main__":
-    for part in check_restore, check_tiering, check_link, check_new_replica:
+    for part in check_restore, check_tiering, check_link, check_reassignment, check_new_replica:
         part()
     sys.exit(checks.exit_code())

@@ -242,6 +242,30 @@ TEST_CASE("A start without a spare file writes indexes and epochs later", "[spac
         to_text(disk.files.contents("/logs/replication-offset-checkpoint")).contains("gone"));
 }
 
+TEST_CASE("On a full disk retention waits only for an initial delay that was raised", "[space]") {
+    SmallDisk disk;
+    disk.stop(true);
+    const bool is_raised = GENERATE(false, true);
+    disk.options.initial_task_delay_ms = is_raised ? 60'000 : 30'000;
+    disk.start();
+    disk.directory->start();
+    disk.lower_retention();
+    disk.leave_free(kReserve / 2);
+    REQUIRE(disk.files.exists(file_of(0)) == is_raised);
+}
+
+TEST_CASE("On a full disk a large active segment is closed for compaction", "[space]") {
+    SmallDisk disk;
+    LogConfig config = disk.log().config();
+    config.segment_bytes = 1 << 20;
+    disk.log().set_config(config);
+    disk.fill(200);
+    config.cleanup_compact = GENERATE(false, true);
+    disk.log().set_config(config);
+    disk.leave_free(kReserve / 2);
+    REQUIRE(disk.log().ends().active_segment == (config.cleanup_compact ? 225 : 20));
+}
+
 TEST_CASE("Retention frees room ahead of a write that waits for it", "[space]") {
     SmallDisk disk;
     disk.refuse_writes_of("/logs");
