@@ -51,7 +51,8 @@ void show_events(Call& call, const ClusterEvents& brokers) {
         const auto& events = broker.response.events;
         // Losses are kept longer than other events.
         const auto oldest = std::ranges::find_if(events, [](auto& one) { return !one.is_loss; });
-        const bool is_cut = broker.response.has_more && oldest != events.end();
+        const bool is_cut =
+            (broker.response.has_more || broker.response.has_gap) && oldest != events.end();
         since = std::max(since, is_cut ? oldest->time_ms : broker.response.started_ms);
         for (const auto& event : events) {
             all.push_back({id, &event});

@@ -427,8 +427,11 @@ std::vector<Effect> Coordinator::delete_with_tombstones(Groups::iterator group,
     append.timestamp = at.wall;
     append.is_deletion = true;
     Step now = step(at);
+    for (const auto& [place, committed] : group->second.offsets().take_removed()) {
+        now.events.push_back(offset_deleted(group->first, place, pending.removal));
+        now.events.back().detail = fmt::format("it was {}", committed.value.offset);
+    }
     for (const TopicPartition& each : offsets) {
-        now.events.push_back(offset_deleted(group->first, each, pending.removal));
         append.records.push_back({encode_offset_key({group->first, each}), std::nullopt});
     }
     const std::string group_id = group->first;

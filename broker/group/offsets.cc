@@ -113,7 +113,8 @@ std::vector<TopicPartition> Offsets::remove(const std::vector<TopicPartition>& p
                 x_dropped.emplace_back(staged->second.producer_id, at);
             }
         }
-        std::size_t records = x_committed.erase(at) + x_staged.erase(at);
+        std::size_t records = x_committed.count(at) + x_staged.erase(at);
+        x_removed.insert(x_committed.extract(at));
         for (auto producer = x_transactional.begin(); producer != x_transactional.end();) {
             if (producer->second.erase(at) > 0) {
                 x_dropped.emplace_back(producer->first, at);
@@ -174,7 +175,7 @@ std::vector<TopicPartition> Offsets::remove_expired(const ExpiryRule& rule, Wall
         }
     }
     for (const TopicPartition& at : expired) {
-        x_committed.erase(at);
+        x_removed.insert(x_committed.extract(at));
     }
     return expired;
 }

@@ -58,6 +58,10 @@ class Offsets {
     // The offsets that were removed from open transactions since the last call, with their producers.
     using Dropped = std::vector<std::pair<std::int64_t, TopicPartition>>;
     Dropped take_dropped() { return std::exchange(x_dropped, {}); }
+    // The committed offsets that were removed since the last call.
+    std::map<TopicPartition, CommittedOffset> take_removed() {
+        return std::exchange(x_removed, {});
+    }
 
     // True while anything is committed, staged or in a transaction.
     bool any() const {
@@ -83,6 +87,7 @@ class Offsets {
     // By producer id: what is in the log and waits for a marker.
     std::map<std::int64_t, std::map<TopicPartition, CommittedOffset>> x_transactional;
     Dropped x_dropped;
+    std::map<TopicPartition, CommittedOffset> x_removed;
 };
 
 }  // namespace millrace::broker::group

@@ -51,12 +51,11 @@ export function eventsView(subject) {
 export function lastRebalance(group) {
   /** @param {Routes["events"]} answer */
   function view({ events }) {
-    // The count of what a broker's rate limit has left out has the same kind, but no cause.
-    const last = events.items.find((one) => one.why);
+    const [last] = events.items;
     const title = link(address(["groups", group, "events"]), "Last known rebalance");
     return last && notice("plain", title, muted(` at ${moment(last.time).slice(0, -4)}: `), last.why);
   }
-  return group !== "" && poll("events", { group, kind: "group_rebalance", limit: 5 }, view, { interval: INTERVAL_MS, failed: () => null });
+  return group !== "" && poll("events", { group, kind: "group_rebalance", limit: 1 }, view, { interval: INTERVAL_MS, failed: () => null });
 }
 
 export function eventsPage() {

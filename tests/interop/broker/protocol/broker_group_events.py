@@ -68,7 +68,7 @@ def offsets(rig):
     story.logs("billing", "orders-0", "reset", "from 2 to 5", ASKER)
     rig.checks.equal("progress is no reset", len(story.lines("is reset")), 1)
     story.tool("consumer-groups", "--group billing --delete")
-    story.logs("billing", "orders-0", "offset is deleted", ASKER)
+    story.logs("billing", "orders-0", "offset is deleted (it was 5)", ASKER)
     story.logs("billing", "group is deleted", ASKER)
 
 
