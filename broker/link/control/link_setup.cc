@@ -123,6 +123,12 @@ Job<> LinkSetup::ask_source(Trial& trial) const {
     }
     const auto links = CO_TRY(co_await ask_source_links(*trial.client, trial.settings.is_reverse));
     CO_TRY(judge(trial, links));
+    // A full disk must not keep a link from getting a new address or password.
+    const std::string key(kafka::link_setting::kTopics);
+    const LinkRecord* present = find_value(x_controls.store.value(), trial.name);
+    if (present != nullptr && value_or(present->settings, key, "") == trial.plain.at(key)) {
+        co_return {};
+    }
     co_return co_await check_link_room(x_controls, *trial.client, trial.source, trial.settings,
                                        trial.topics);
 }

@@ -9,6 +9,7 @@
 #include "broker/drivers/group_service.h"
 #include "lib/base/collections.h"
 #include "lib/jobs/in_parallel.h"
+#include "lib/kafka/group_state.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::link {
@@ -119,8 +120,9 @@ Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
             round.found.share_groups.push_back(group.group_id);
             continue;
         }
-        if (!group.group_state.empty() && group.group_state != "Empty" &&
-            group.group_state != "Dead") {
+        const kafka::GroupState state = kafka::group_state_of(group.group_state);
+        if (!group.group_state.empty() && state != kafka::GroupState::empty &&
+            state != kafka::GroupState::dead) {
             round.found.active_groups.push_back(group.group_id);
         }
         round.unfetched.emplace_back(broker, group.group_id);

@@ -79,8 +79,6 @@ SourceClient::SourceClient(const runtime::Runtime& runtime,
 
 void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
                                 const std::function<void(const Result<SourceMetadata>&)>& then) {
-    // Below version 4, a request cannot forbid the creation of its topics.
-    constexpr kafka::VersionRange kVersions{4, kafka::kDefaultMaxVersion<kafka::MetadataRequest>};
     kafka::MetadataRequest request = kafka::metadata_request(std::move(topics));
     const auto take = [this, then](const Result<kafka::MetadataResponse>& response) {
         if (!response || response->brokers.empty()) {
@@ -102,23 +100,23 @@ void SourceClient::ask_metadata(std::optional<std::vector<std::string>> topics,
     };
     if (x_brokers.empty()) {
         x_client.call(kafka::AnyBroker{}, std::move(request), take,
-                      {.versions = kVersions, .retries_most = kRetriesMax});
+                      {.versions = kafka::kWithoutCreation, .retries_most = kRetriesMax});
         return;
     }
     const kafka::BrokerId next(x_brokers[x_turn++ % x_brokers.size()]);
-    x_client.call(
-        next, request,
-        [this, next, request, kVersions, take](const Result<kafka::MetadataResponse>& response) {
-            if (response && !response->brokers.empty()) {
-                x_informed = next;
-                take(response);
-            } else {
-                x_informed = kafka::AnyBroker{};
-                x_client.call(kafka::AnyBroker{}, request, take,
-                              {.versions = kVersions, .retries_most = kRetriesMax});
-            }
-        },
-        {.versions = kVersions, .retries_most = 0});
+    x_client.call(next, request,
+                  [this, next, request, take](const Result<kafka::MetadataResponse>& response) {
+                      if (response && !response->brokers.empty()) {
+                          x_informed = next;
+                          take(response);
+                      } else {
+                          x_informed = kafka::AnyBroker{};
+                          x_client.call(
+                              kafka::AnyBroker{}, request, take,
+                              {.versions = kafka::kWithoutCreation, .retries_most = kRetriesMax});
+                      }
+                  },
+                  {.versions = kafka::kWithoutCreation, .retries_most = 0});
 }
 
 }  // namespace millrace::broker::mirror
