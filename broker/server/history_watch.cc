@@ -318,7 +318,7 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
         const std::int64_t pause_max = was_outrun ? 20 : to_millis(kRoundPause);
         run_at(x_loop.now() + std::chrono::milliseconds(x_loop.random().between(1, pause_max)));
     } else {
-        log_warning("broker",
+        log_limited(LogLevel::warning, "broker", x_loop.now(),
                     "reading or writing {} failed with {}; until its ACL and those of Kafka's "
                     "znodes admit this broker, it cannot recognize a restore of the coordinators",
                     controller::paths::kHistory, zk::name_of(error));

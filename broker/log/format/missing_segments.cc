@@ -160,6 +160,11 @@ class CensusTaker {
         return starts && partition && starts->contains(*partition);
     }
 
+    bool knows_compactions() const {
+        return x_census.list ||
+               x_files.exists(runtime::join_path(runtime::parent_of(x_folder), kCleanerFile));
+    }
+
     void find_tail() {
         const std::int64_t last = x_census.present.empty() ? -1 : x_census.present.rbegin()->first;
         SegmentSizes begun = listed_in(last, INT64_MAX);
@@ -220,8 +225,9 @@ class CensusTaker {
         if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
+        // The size 0 is unknown, and 1 is that of a segment that was missing.
         if (is_listed && !may_be_merged && x_list.sizes.contains(next) &&
-            x_list.sizes.at(before) > 0 && x_list.sizes.at(before) < size) {
+            x_list.sizes.at(before) > 1 && x_list.sizes.at(before) < size) {
             x_census.grown.insert(*x_list.sizes.find(before));
         }
         const std::int64_t cleaned_to = std::max(x_facts.cleaned_to, x_list.cleaned_to);
@@ -245,8 +251,8 @@ class CensusTaker {
             end->offset < std::min(next, x_facts.synced_end)) {
             if (end->has_keyless_record && !x_facts.is_compacted) {
                 lost.emplace(end->offset, 0);
-            } else if (end->offset >= cleaned_to && is_dense(before).value_or(false) &&
-                       is_dense(next).value_or(false)) {
+            } else if (end->offset >= cleaned_to && knows_compactions() &&
+                       is_dense(before).value_or(false) && is_dense(next).value_or(false)) {
                 x_census.doubtful.emplace(before, end->offset);
             }
         }

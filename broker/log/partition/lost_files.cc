@@ -170,7 +170,7 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
     return census;
 }
 
-// If compaction has left the gap after all, the repair finds it in the other replica too.
+// If compaction has left the gap after all, the repair copies it from the replica that knows so.
 void judge_gaps(PartitionLog& log) {
     LogParts& parts = log.parts();
     if (parts.doubts().gaps.empty() || !parts.life().is_working()) {

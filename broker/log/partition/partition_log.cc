@@ -225,6 +225,9 @@ Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {
         return fail(Errc::busy, kPausedLog);
     }
     cancel_truncation();
+    if (offset > log_start_offset()) {
+        remove_kept_files(*x_parts);
+    }
     const Status done = restart_log_at(*x_parts, offset);
     return done ? done : x_parts->life().take_offline(done.error());
 }

@@ -257,7 +257,8 @@ TEST_CASE("The segments below a doubtful start stay until the start rises again"
     REQUIRE(own.log().log_start_offset() == start);
     REQUIRE(own.files.contents(kept).size() == 10 * own.batch_bytes);
     own.fill(1);
-    REQUIRE(own.log().advance_log_start_offset(start + 1));
+    REQUIRE((GENERATE(false, true) ? own.log().advance_log_start_offset(start + 1)
+                                   : own.log().truncate_fully_and_start_at(60)));
     (void)own.retain(own.log());
     own.settle();
     REQUIRE_FALSE(own.files.exists(kept));
@@ -320,6 +321,7 @@ TEST_CASE("Appends do not go on into a file that a copy has replaced") {
     own.log().parts().context().writer.open_files()->close_idle();
     own.fill(1);
     REQUIRE(own.files.contents(file_of(30)).size() == 7 * own.batch_bytes);
+    REQUIRE(own.damaged() == Bases{30});
 }
 
 TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
