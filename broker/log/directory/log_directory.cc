@@ -47,6 +47,7 @@ class LogDirectory::State : public DirectoryHome {
 
  private:
     RemoteTopics x_remote_topics;
+    bool x_has_had_room = false;
     std::uint64_t x_low_seconds = 0;
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
 };
@@ -83,6 +84,11 @@ void LogDirectory::State::check_every_second() {
         retention.check();
     } else {
         retention.resume();
+    }
+    if (level < SpaceLevel::exhausted && !std::exchange(x_has_had_room, true)) {
+        for (PartitionLog* log : logs.all()) {
+            write_postponed_files(log->parts());
+        }
     }
     if (level == SpaceLevel::full) {
         for (const auto& [partition, log] : logs.of(kCurrent)) {
@@ -379,9 +385,6 @@ void LogDirectory::start() {
         options.high_watermark_checkpoint_ms, options.high_watermark_checkpoint_ms,
         [&state] { state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile}); });
     state.checkpoints().save_postponed();
-    for (PartitionLog* log : state.logs.all()) {
-        write_postponed_files(log->parts());
-    }
     state.scrub.start();
     state.every(kFlushCheckMs, kFlushCheckMs, [&state] { state.check_every_second(); });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);

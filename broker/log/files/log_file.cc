@@ -340,8 +340,10 @@ Error LogFile::classify(Error error) {
     if (error.code == Errc::not_found && written_bytes() > 0) {
         note_harm(Harm::missing);
     }
-    // A start refuses wrong permissions, because its recovery would set intact records aside.
-    if (!is_failed_read(error) && !(error.is_denied && x_queue->x_budget)) {
+    // Wrong permissions do not make records damaged, but these indexes can be built again.
+    const bool is_index =
+        path().ends_with(kOffsetIndexSuffix) || path().ends_with(kTimeIndexSuffix);
+    if (!is_failed_read(error) && !(error.is_denied && is_index)) {
         return error;
     }
     note_harm(Harm::unreadable);
@@ -351,8 +353,7 @@ Error LogFile::classify(Error error) {
     }
     if (count > kUnreadableSegmentsMax) {
         error.message +=
-            fmt::format("; {} segments are unreadable, so {}", count.load(),
-                        error.is_denied ? "correct their permissions" : "replace the disk");
+            fmt::format("; {} segments are unreadable, so replace the disk", count.load());
     } else {
         error.code = Errc::malformed;
     }
@@ -370,8 +371,14 @@ Status LogFile::accept_loss(const Error& error) {
 }
 
 Result<std::shared_ptr<LogFile::Descriptor>> LogFile::open_to_change(std::uint64_t size) {
+    if (auto open = find_descriptor()) {
+        return open;
+    }
     auto descriptor = open_descriptor();
     if (descriptor) {
+        if (size > 0 && (*descriptor)->file->size().value_or(size) < size) {
+            note_harm(Harm::missing);  // an older copy has taken its place
+        }
         return descriptor;
     }
     std::unique_lock naming(x_queue->x_naming);

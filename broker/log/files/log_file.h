@@ -5,8 +5,8 @@
 //
 // A read fails with not_found if the file is missing, and with malformed if the disk cannot deliver
 // the bytes. Both are damage of this file alone. It fails with io_error, which takes the directory
-// offline, only if many segments are unreadable, or if a start is not permitted to read. A write to a
-// missing file creates it again, with zeros for the lost bytes.
+// offline, only if it is not permitted or if many segments are unreadable. A write to a missing
+// file creates it again, with zeros for the lost bytes.
 #pragma once
 
 #include <memory>

@@ -79,6 +79,12 @@ Result<std::optional<OffsetCheckpoint>> read_offset_checkpoint(runtime::FileSyst
     if (!bytes && is_failed_read(bytes.error()) &&
         files.open(path, runtime::OpenMode::read_write)) {
         bytes = read_replaceable_file(files, path, kCheckpointBytesMax);
+        if (bytes && bytes->empty() && path.ends_with(kLogStartFile)) {
+            log_warning("log",
+                        "{} is ignored, so each log starts at its first segment; repeat any recent "
+                        "DeleteRecords",
+                        path);
+        }
     }
     if (bytes ? bytes->empty() : bytes.error().code == Errc::not_found) {
         return std::nullopt;

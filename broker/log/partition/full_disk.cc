@@ -5,17 +5,34 @@
 namespace millrace::broker::log {
 namespace {
 
+constexpr std::uint64_t kRolledBytesMin = 64 << 10;
+
 // The list of segments cannot be written first. The .deleted indexes stay instead, and tell a start
 // after a crash that the segments are not missing.
 struct EarlyDeletion {
     std::string folder;
     std::int64_t start = 0;
-    std::vector<std::shared_ptr<LogFile>> dropped = {};
+    std::vector<std::shared_ptr<LogFile>> dropped = {};  // each segment is followed by its indexes
+
+    // The first segment that stays may exist only in the queue, and its name tells the log end. A
+    // full XFS creates no file, so an index of the oldest segment is reused.
+    Status create_first(runtime::FileSystem& files) const {
+        const std::string first = runtime::join_path(folder, segment_file_name(start, kLogSuffix));
+        const auto created = files.open(first, runtime::OpenMode::create);
+        if (created || created.error().code != Errc::disk_full) {
+            return created ? Status{} : fail(created.error());
+        }
+        LogFile& index = *dropped.at(1);
+        TRY(index.abandon());
+        const std::string path = index.path();
+        const auto reused = TRY(files.open(path, runtime::OpenMode::read_write));
+        TRY(reused->truncate(0));
+        TRY(as_failed_sync(reused->sync_data()));
+        return files.rename(path, first);
+    }
 
     Status operator()(runtime::FileSystem& files) const {
-        // The first segment that stays may exist only in the queue, and its name tells the log end.
-        const std::string first = runtime::join_path(folder, segment_file_name(start, kLogSuffix));
-        TRY(files.open(first, runtime::OpenMode::create));
+        TRY(create_first(files));
         TRY(as_failed_sync(files.sync_directory(folder)));
         for (const auto& file : dropped) {
             TRY(file->abandon());
@@ -51,8 +68,8 @@ void delete_early_if_stalled(LogParts& log, std::int64_t base_offset) {
 
 void roll_for_compaction(LogParts& log, std::uint64_t bytes) {
     const Segment& active = log.segments().active();
-    if (log.config().cleanup_compact && active.size() > bytes && log.life().is_working() &&
-        !log.gate().is_blocked() && !log.claims().is_rewriting() &&
+    if (log.config().cleanup_compact && active.size() > std::max(bytes, kRolledBytesMin) &&
+        log.life().is_working() && !log.gate().is_blocked() && !log.claims().is_rewriting() &&
         !log.truncations().is_running() && !active.damage() &&
         active.base_offset() < log.segments().end_offset()) {
         (void)log.roller().roll();  // it only queues

@@ -14,7 +14,7 @@ namespace millrace::runtime {
 class WriteGate {
  public:
     // A reader waits for a write only until that is this old.
-    static constexpr std::chrono::milliseconds kPatience{5};
+    static constexpr std::chrono::milliseconds kPatience{2};
 
     bool begin_read() {
         std::unique_lock guard(x_mutex);

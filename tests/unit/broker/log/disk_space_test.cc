@@ -259,11 +259,11 @@ TEST_CASE("On a full disk a large active segment is closed for compaction", "[sp
     LogConfig config = disk.log().config();
     config.segment_bytes = 1 << 20;
     disk.log().set_config(config);
-    disk.fill(200);
+    disk.fill(1000);
     config.cleanup_compact = GENERATE(false, true);
     disk.log().set_config(config);
     disk.leave_free(kReserve / 2);
-    REQUIRE(disk.log().ends().active_segment == (config.cleanup_compact ? 225 : 20));
+    REQUIRE(disk.log().ends().active_segment == (config.cleanup_compact ? 1025 : 20));
 }
 
 TEST_CASE("Retention frees room ahead of a write that waits for it", "[space]") {
