@@ -107,7 +107,10 @@ std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64
     // Damage may hide the newest records of a segment, which other replicas still have.
     for (std::size_t next = facts.size(); next-- > 1;) {
         if (SegmentFacts& fact = facts[next - 1]; segments.at(fact.base_offset).damage()) {
-            fact.largest_timestamp = std::max(fact.newest_millis(), facts[next].newest_millis());
+            const auto first =
+                segments.at(facts[next].base_offset).known_first_timestamp().value_or(-1);
+            fact.largest_timestamp =
+                std::max(fact.newest_millis(), first >= 0 ? first : facts[next].newest_millis());
         }
     }
     return facts;
