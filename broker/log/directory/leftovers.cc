@@ -43,7 +43,8 @@ std::vector<std::string> removable_files(const std::vector<runtime::DirectoryEnt
         leftovers.lower_bound({segments.empty() ? 0 : *segments.begin(), ""});
     for (auto& [kind, group] : leftovers) {
         const bool is_last_deleted =
-            group.size() > 1 && leftovers.upper_bound(kind) == behind_deleted;
+            (group.size() > 1 || !group.front().name.contains(kLogSuffix)) &&
+            leftovers.upper_bound(kind) == behind_deleted;
         if (kind.second == kCleanedSuffix ? has_swap
                                           : is_last_deleted || segments.contains(kind.first)) {
             group.erase(std::ranges::min_element(group, {}, &runtime::DirectoryEntry::size));
