@@ -148,6 +148,10 @@ class Partition {
     // Set by the fetcher when the log differs from the leader's, until it agrees again or leads.
     std::unique_ptr<DivergentTail>& divergent_tail() { return x_tail; }
 
+    // Whether another replica has reported damage (damage_notices.h).
+    bool is_needed_for_repair() const { return x_around.loop.now() < x_needed_until; }
+    void set_needed_until(Instant until) { x_needed_until = until; }
+
     class Watcher;
     // By a number that only grows: whoever comes while the others are told is told the next time.
     struct Watchers {
@@ -190,6 +194,7 @@ class Partition {
     Leader x_leader;
     TopicMeter x_meter;
     std::unique_ptr<DivergentTail> x_tail;
+    Instant x_needed_until{};
     bool x_has_fresh_watermark = false;
     bool x_is_handing_over = false;
     bool x_is_deferred = false;  // it decides when the hold ends

@@ -78,9 +78,21 @@ Repairs::~Repairs() {
     x_runtime.loop.cancel(x_timer);
 }
 
+std::unique_ptr<kafka::Client> Repairs::connect(const runtime::Endpoint& endpoint) const {
+    kafka::ClientOptions options = x_options.client;
+    options.client_id = fmt::format("broker-{}-repair", x_options.broker_id);
+    options.response_bytes_max = kafka::kAnyResponseBytes;
+    return std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network, endpoint,
+                                           std::move(options));
+}
+
 void Repairs::look() {
     x_runtime.loop.cancel(x_timer);
     x_timer = x_runtime.loop.run_after(kLookEvery, [this] { look(); });
+    x_notices.send(x_replicas, [this](std::int32_t id) {
+        const auto endpoint = x_options.endpoint(id);
+        return endpoint ? connect(*endpoint) : nullptr;
+    });
     if (x_attempt) {
         return;
     }
@@ -128,12 +140,8 @@ void Repairs::begin(const Partition& partition, const log::SegmentDamage& damage
         .partition = partition.id(), .damage = damage, .source = "the bucket", .client = {}};
     if (const std::size_t turn = tries.count++ % count; turn < sources.size()) {
         const auto& [source, endpoint] = sources[turn];
-        kafka::ClientOptions options = x_options.client;
-        options.client_id = fmt::format("broker-{}-repair", x_options.broker_id);
-        options.response_bytes_max = kafka::kAnyResponseBytes;
         x_attempt->source = fmt::format("broker {}", source);
-        x_attempt->client = std::make_unique<kafka::Client>(x_runtime.loop, x_runtime.network,
-                                                            endpoint, std::move(options));
+        x_attempt->client = connect(endpoint);
     }
     fetch(damage.offset, [this, alive = std::weak_ptr(x_alive)](const Result<Bytes>& batches) {
         if (!alive.expired()) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/replica/damage_notices.h"
 #include "broker/replica/hand_over.h"
 #include "broker/replica/replica_set.h"
 #include "lib/base/backoff.h"
@@ -50,6 +51,7 @@ class Repairs {
     };
 
     void look();
+    std::unique_ptr<kafka::Client> connect(const runtime::Endpoint& endpoint) const;
     void begin(const Partition& partition, const log::SegmentDamage& damage, Tries& tries);
     Partition* repaired_partition();
     void fetch(std::int64_t offset, log::RepairJob::Fetched then);
@@ -62,6 +64,7 @@ class Repairs {
     Options x_options;
     std::map<runtime::ThreadGroup, runtime::DiskLane> x_lanes;  // one for each log directory
     HandOver x_hand_over;
+    DamageNotices x_notices;
     std::map<SegmentId, Tries> x_damaged;
     std::optional<Attempt> x_attempt;
     runtime::TimerId x_timer = runtime::TimerId::none;

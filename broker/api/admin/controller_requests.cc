@@ -337,11 +337,17 @@ std::optional<ErrorCode> stop(Services& services, const Stop& wanted) {
     // An order that was under way at the backup may now meet a later topic of the same name.
     const bool is_doubted = wanted.deletes && services.config.values().cleaner.is_held &&
                             partition != nullptr && partition->leadership().leader_epoch < 0;
-    const Status status = services.replicas.stop(
-        id, wanted.deletes,
-        is_doubted ? std::optional<std::string>("its deletion was ordered before this broker "
-                                                "started, and millrace.retention.hold is true")
-                   : std::nullopt);
+    constexpr std::int32_t kEpochOfDeletedTopic = -2;
+    std::optional<std::string> stray_reason;
+    if (is_doubted) {
+        stray_reason =
+            "its deletion was ordered before this broker started, and millrace.retention.hold is true";
+    } else if (partition != nullptr && partition->is_needed_for_repair() &&
+               wanted.leader_epoch != kEpochOfDeletedTopic) {
+        stray_reason =
+            "it was reassigned while another replica is damaged, and may be the only intact one";
+    }
+    const Status status = services.replicas.stop(id, wanted.deletes, std::move(stray_reason));
     if (!status && status.error().code == Errc::busy) {
         return std::nullopt;
     }

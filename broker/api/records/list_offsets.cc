@@ -5,6 +5,7 @@
 #include "broker/api/call/handlers.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/log/partition/time_search.h"
+#include "broker/replica/damage_notices.h"
 #include "lib/base/collections.h"
 
 namespace millrace::broker::api {
@@ -364,6 +365,11 @@ void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEp
             if (!is_allowed) {
                 answer.error_code = wire_code(ErrorCode::topic_authorization_failed);
                 continue;
+            }
+            if (is_broker && asked.leader_epoch == replica::kDamageNoticeEpoch) {
+                if (auto* held = services.replicas.find(topic.topic, asked.partition)) {
+                    held->set_needed_until(services.loop.now() + replica::kDamageNoticeValidity);
+                }
             }
             // Before version 3 every request has the id of the debugging consumer.
             if (call.version() >= 3 && request.replica_id == kDebuggingConsumer &&
