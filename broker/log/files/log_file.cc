@@ -10,6 +10,7 @@
 #include "lib/runtime/block_reservation.h"
 #include "lib/runtime/direct_files.h"
 #include "lib/runtime/page_advice.h"
+#include "lib/runtime/unlinked_file.h"
 
 namespace millrace::broker::log {
 
@@ -238,7 +239,21 @@ Status LogFile::abandon() {
 
 Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
                       std::span<const SharedBytes> pieces, std::size_t bytes, Bytes* direct_tail) {
-    const auto descriptor = TRY(open_to_change(position));
+    auto descriptor = TRY(open_to_change(position));
+    if (runtime::is_unlinked(*descriptor->file, descriptor->path)) {
+        std::unique_lock naming(x_queue->x_naming);
+        const std::string lost = x_queue->disk_path(x_disk_name);
+        naming.unlock();
+        const Status saved =
+            runtime::put_file_back(x_queue->x_open_files->files(), *descriptor->file, position,
+                                   lost, lost + std::string(kCleanedSuffix));
+        log_warning("log", "{} was removed or replaced while it was open, and {}", lost,
+                    saved ? "is written again" : "cannot be saved: " + saved.error().message);
+        const Harm harm = x_harm;
+        close();
+        x_harm = harm;
+        descriptor = TRY(open_to_change(position));
+    }
     std::vector<BytesView> views;
     views.reserve(pieces.size());
     for (const SharedBytes& piece : pieces) {

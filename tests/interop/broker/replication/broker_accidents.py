@@ -96,7 +96,7 @@ def old_volume(cluster, checks):
     checks.equal("the complete replica leads", values(cluster, "shared"), ["old", "new1"])
     intact.kill()
     intact.start()
-    checks.check("a crash raises no alarm", ALARM not in intact.log_text(1 << 30))
+    checks.check("a crash raises no alarm", not re.search(f"{ALARM}|is a copy", intact.log_text(1 << 30)))
     settle(cluster, "shared", 2, {1, 2})
     for action in (snapshot, restore):
         for broker in (intact, restored):

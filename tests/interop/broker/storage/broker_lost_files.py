@@ -96,6 +96,33 @@ class LostFiles(unittest.TestCase):
         self.write(["later"])
         self.check_repairs(1, [*VALUES, "later"])
 
+    def test_an_open_segment_without_another_replica(self):
+        self.begin([1])
+        self.restart()
+        self.write(["opened"])
+        self.segments[-1].unlink()
+        self.write(["removed"])
+        eventually(self.segments[-1].exists, 5, what="the file is written again")
+        shutil.copy(self.segments[-1], self.harmed.folder / "copy").replace(self.segments[-1])
+        self.write(["replaced"])
+        self.harmed.stop()
+        self.restart()
+        self.check_repairs(0, [*VALUES, "opened", "removed", "replaced"])
+
+    def test_a_reassignment_before_the_repair(self):
+        """The repair cannot end, because the other replica lacks one of the segments too."""
+        self.begin()
+        self.intact.stop()
+        for broker in (self.intact, self.harmed):
+            (broker.data / "t-0" / self.segments[1].name).unlink()
+        self.intact.start()
+        self.restart()
+        eventually(lambda: "cannot be repaired" in self.harmed.log_text(1 << 20), what="the repair has been tried")
+        call(self.intact, "AlterPartitionReassignments", 0, timeout_ms=15000,
+             topics=[{"name": "t", "partitions": [{"partition_index": 0, "replicas": [self.harmed.id]}]}])
+        eventually(lambda: not (self.intact.data / "t-0").exists(), what="the replica is removed")
+        self.assertEqual(len(list(self.intact.data.glob("t-0.*-stray/*.log"))), len(self.segments) - 1)
+
     def test_the_directory_of_a_running_broker(self):
         self.begin()
         self.restart()
