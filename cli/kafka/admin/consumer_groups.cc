@@ -140,7 +140,16 @@ bool tell_state(const GroupView& group) {
 // Partitions of the members, those with most first, then the others that have an offset.
 Result<std::vector<PartitionRow>> partition_rows(AdminSession& session, const GroupView& group) {
     CommittedOffsets epochs;
-    const CommittedOffsets committed = TRY(committed_offsets(session, group.group, &epochs));
+    CommittedOffsets committed;
+    for (const auto& [at, fetched] : TRY(session.ask(admin::fetch_offsets(group.group)))) {
+        if (!fetched) {
+            fmt::print(stderr, "WARNING: The offset of {} is left out: {}\n", at.to_string(),
+                       fetched.error().message);
+        } else if (fetched->offset >= 0) {
+            committed[at] = fetched->offset;
+            epochs[at] = fetched->leader_epoch;
+        }
+    }
     std::vector<GroupMemberView> members = group.members;
     std::ranges::sort(members, std::greater(), [](const GroupMemberView& member) {
         return std::pair(member.partitions.size(), member.id);

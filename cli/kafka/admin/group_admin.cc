@@ -38,7 +38,9 @@ Result<GroupView> describe_group(AdminSession& session, const std::string& group
     if (admin::refusal_of(view) != kMissing) {
         return view ? std::move(view) : without_details(view.error());
     }
-    for (const auto& listed : TRY(session.ask(admin::list_groups(admin::coordinator_of(group))))) {
+    // The list only refines the answer, and a broker refuses it while it loads any group.
+    const auto groups = session.ask(admin::list_groups(admin::coordinator_of(group)).retries(0));
+    for (const auto& listed : groups.value_or(admin::ListedGroups())) {
         if (listed.group_id == group && !java::equals_ignoring_case(listed.group_type, "classic")) {
             return invalid(
                 "Group {} is not a consumer group. kafka-groups.sh --list shows its type.", group);
@@ -64,15 +66,11 @@ Result<kafka::ErrorCode> delete_group(AdminSession& session, const std::string& 
     return admin::refusal_of(admin::check_all(TRY(session.ask(std::move(call)))));
 }
 
-Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group,
-                                           CommittedOffsets* epochs) {
+Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group) {
     CommittedOffsets offsets;
     for (const auto& [at, fetched] : TRY(session.ask(admin::fetch_offsets(group)))) {
         if (TRY(with_context(at.to_string(), fetched)).offset >= 0) {
             offsets[at] = fetched->offset;
-        }
-        if (epochs != nullptr) {
-            (*epochs)[at] = fetched->leader_epoch;
         }
     }
     return offsets;

@@ -35,9 +35,8 @@ Result<GroupView> describe_share_group(AdminSession& session, const std::string&
                                        std::string* why_missing = nullptr);
 // Returns the coordinator's answer.
 Result<kafka::ErrorCode> delete_group(AdminSession& session, const std::string& group);
-// If `epochs` is given, it gets the leader epoch of each offset. Errors: the first partition's.
-Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group,
-                                           CommittedOffsets* epochs = nullptr);
+// Errors: the first partition's.
+Result<CommittedOffsets> committed_offsets(AdminSession& session, const std::string& group);
 admin::NewOffsets new_offsets(const CommittedOffsets& offsets);
 // For a group without members. Errors: the first partition's.
 Status commit_offsets(AdminSession& session, const std::string& group,

@@ -25,7 +25,7 @@ def refusals(rig):
         rig.checks.check(what, done.returncode == status and text in done.stdout.lower(), f"{done.returncode}: {done.stdout}")
 
     no_offset = {"OffsetFetch": each_partition(lambda row: row.update(error_code=TOPIC_DENIED, committed_offset=-1))}
-    expect("a refused offset is reported", no_offset, "kafka-consumer-groups.sh --describe --group audit", 1, "orders-0: ")
+    expect("a refused offset is reported", no_offset, "kafka-consumer-groups.sh --describe --group audit", 0, "the offset of orders-0 is left out")
     expect("a refused offset ends a reset", no_offset,
            "kafka-consumer-groups.sh --reset-offsets --group audit --topic orders --to-current --execute", 1, "orders-0: ")
     rig.checks.check("that reset commits nothing", not proxy.versions("OffsetCommit"))
