@@ -2,15 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "broker/tier/service/controller_duties.h"
 #include "lib/object_store/settings.h"
 #include "lib/sasl/sealing.h"
 
 namespace millrace::broker::backup {
-namespace {
-
-constexpr std::int32_t kLevelTimeoutMs = 10'000;
-
-}  // namespace
 
 std::optional<std::string> setting_of(const Config& config, std::string_view name) {
     const auto found = config.values().find(name);
@@ -66,14 +62,7 @@ Job<> BackupContext::raise_level(kafka::Feature feature, std::int16_t level) con
         co_return {};
     }
     const std::string name(kafka::info_of(feature).name);
-    kafka::UpdateFeaturesRequest request{.timeout_ms = kLevelTimeoutMs};
-    request.feature_updates.push_back({.feature = name, .max_version_level = level});
-    const Status raised = co_await Future<>([&](const auto& done) {
-        services.cluster.update_features(request, [done](kafka::ErrorCode error, std::string why) {
-            why = why.empty() ? std::string(kafka::name_of(error)) : why;
-            done(error == kafka::ErrorCode::none ? Status() : fail(Errc::unsupported, why));
-        });
-    });
+    const Status raised = co_await tier::raise_feature(services.cluster, feature, level);
     CO_TRY(with_context(name + " cannot be raised", raised));
     co_return co_await jobs::after(loop(), {});
 }

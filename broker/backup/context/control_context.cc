@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "lib/kafka/admin/disk_survey.h"
-#include "lib/kafka/log_dirs.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -21,12 +20,6 @@ Result<Bytes> body_in(Result<kafka::BackupWorkResponse> response) {
     return TRY(std::move(response)).body;
 }
 
-Result<std::int64_t> room_in(Result<kafka::admin::LogDirectories> described) {
-    const auto room = kafka::DiskSurvey::room_in(TRY(std::move(described)));
-    return room ? Result<std::int64_t>(*room)
-                : fail(Errc::unsupported, "it does not tell its free space");
-}
-
 }  // namespace
 
 ControlContext::ControlContext(BackupContext& own_broker, RecordWatch& own_watch, Znodes own_znodes)
@@ -42,14 +35,6 @@ bool ControlContext::wants_cuts() const {
         services.features.is_being_lowered(kafka::Feature::backup) ||
         (watch.value().was_ended && !services.features.has(kafka::Feature::backup));
     return broker.settings().is_enabled && !(broker.settings().ends_with_level && has_ended);
-}
-
-std::vector<std::int32_t> ControlContext::live_brokers() const {
-    std::vector<std::int32_t> ids;
-    for (const auto& [id, known] : services.metadata.all_brokers()) {
-        ids.push_back(id);
-    }
-    return ids;
 }
 
 void ControlContext::fail_when_gone(std::int32_t broker_id, const std::weak_ptr<Done>& waiting) {
@@ -91,19 +76,18 @@ Future<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body
     });
 }
 
-Future<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
-    return Future<std::int64_t>([&](const auto& done) {
-        broker.loop().post(x_life.guard([this, broker_id, done] {
-            kafka::Client* client = x_copies.find(broker_id);
-            if (client == nullptr) {
-                done(fail(Errc::connection_lost, "it is not running"));
-                return;
-            }
-            kafka::admin::describe_log_dirs(kafka::BrokerId(broker_id), kafka::admin::Partitions(),
-                                            true)
-                .send(*client, [done](auto response) { done(room_in(std::move(response))); });
-        }));
-    });
+Job<std::int64_t> ControlContext::room_of(std::int32_t broker_id) {
+    CO_TRY(co_await jobs::next_turn(broker.loop()));
+    kafka::Client* client = x_copies.find(broker_id);
+    if (client == nullptr) {
+        co_return fail(Errc::connection_lost, "it is not running");
+    }
+    auto call = kafka::admin::describe_log_dirs(kafka::BrokerId(broker_id),
+                                                kafka::admin::Partitions(), true);
+    const auto directories = CO_TRY(co_await Future<kafka::admin::LogDirectories>(
+        [&](const auto& done) { std::move(call).send(*client, done); }));
+    const auto room = kafka::DiskSurvey::room_in(directories);
+    co_return room ? Result<std::int64_t>(*room) : fail(Errc::unsupported, "its room is unknown");
 }
 
 }  // namespace millrace::broker::backup

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/backup/context/record_watch.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::backup {
 
@@ -16,11 +17,13 @@ class ControlContext {
 
     // Whether the settings ask for cuts, and no lowering of the level has ended them.
     bool wants_cuts() const;
-    std::vector<std::int32_t> live_brokers() const;
+    std::vector<std::int32_t> live_brokers() const {
+        return key_vector(services.metadata.all_brokers());
+    }
     // Sends work to a broker, which may be this one, and returns the body of its response.
     Future<Bytes> call(std::int32_t broker_id, Work kind, Bytes body);
     // The bytes that bulk work may still write to a broker. An error means that they are not known.
-    Future<std::int64_t> room_of(std::int32_t broker_id);
+    Job<std::int64_t> room_of(std::int32_t broker_id);
 
  private:
     using Done = std::function<void(Result<Bytes>)>;

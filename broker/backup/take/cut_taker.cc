@@ -72,9 +72,7 @@ void CutTaker::after_next_cut(std::function<void()> then) {
     };
     x_context.broker.loop().run_after(kWaitForCutMax, once);
     x_waiters.emplace_back(once);
-    if (const auto wake = std::exchange(x_wake, nullptr)) {
-        wake({});
-    }
+    x_wake.notify();
 }
 
 // After a new beginning, nothing tells which topics the earlier cuts have.
@@ -117,11 +115,7 @@ Job<> CutTaker::keep_cutting() {
         const Instant due = retries              ? loop.now() + std::min(interval, kSoonRetry)
                             : !x_waiters.empty() ? loop.now()
                                                  : began + interval;
-        (void)co_await Future<>([&](const auto& done) {
-            x_wake = done;
-            loop.run_at(due, [done] { done({}); });
-        });
-        x_wake = nullptr;
+        CO_TRY(co_await x_wake.wait(std::max(due - loop.now(), Duration())));
     }
 }
 

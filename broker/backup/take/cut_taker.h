@@ -52,7 +52,7 @@ class CutTaker {
     std::set<std::string> x_stray_pins;  // their owners
     std::vector<std::function<void()>> x_waiters;
     std::size_t x_answered_waiters = 0;  // the first ones, which came before the present hold
-    std::function<void(Status)> x_wake;
+    jobs::Signal x_wake{x_context.broker.loop()};
     jobs::Jobs x_jobs;
 };
 

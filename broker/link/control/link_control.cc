@@ -16,29 +16,23 @@ constexpr Duration kPollIntervalPerPartition = 500us;
 constexpr Duration kPollIntervalMax = 3500ms;  // older reports would give no lag
 constexpr Duration kHurriedPollInterval = 100ms;
 constexpr Duration kAwaitedPollInterval = 20ms;
+constexpr Duration kPollIntervalWithoutLinks = 3600s;
 
 }  // namespace
 
-LinkControl::LinkControl(const Parts& parts)
-    : x_sources(parts.sources),
-      x_znodes(parts.znodes.as_controller()),
-      x_writer(x_znodes, parts.services),
-      x_reports(parts.services, parts.peers),
-      x_brokers(api::with_timeouts(parts.peers, kCommitTimeout), "link-offsets"),
-      x_controls{parts.peers.runtime,
-                 parts.services,
-                 parts.records,
-                 x_znodes,
-                 parts.store,
-                 x_writer,
-                 x_reports,
-                 x_brokers,
-                 parts.check_epoch_floor} {
-    links_changed();
-}
-
-LinkControl::~LinkControl() {
-    x_controls.runtime.loop.cancel(x_timer);
+LinkControl::LinkControl(const api::Peers& peers, api::Services& services, const Znodes& znodes,
+                         const mirror::MirrorRecords& records, LinkStore& store,
+                         const LinkSources& sources,
+                         std::function<void(const std::string& topic)> check_epoch_floor)
+    : x_sources(sources),
+      x_znodes(znodes.as_controller()),
+      x_writer(x_znodes, services),
+      x_reports(services, peers),
+      x_brokers(api::with_timeouts(peers, kCommitTimeout), "link-offsets"),
+      x_controls{peers.runtime, services,  records,
+                 x_znodes,      store,     x_writer,
+                 x_reports,     x_brokers, std::move(check_epoch_floor)} {
+    x_jobs.start(keep_polling(), [](const Status& /*never*/) {});
 }
 
 // A runner may be calling, so none is destroyed here.
@@ -49,7 +43,7 @@ void LinkControl::links_changed() {
             running.runner->set_record(link->second.record);
         }
     }
-    poll_in({});
+    poll_soon();
 }
 
 void LinkControl::follow_links() {
@@ -84,7 +78,7 @@ void LinkControl::renew_secrets(const std::string& name, const LinkRecord& recor
         }
         return {};
     };
-    x_renewals.start(x_controls.change_links(edit), [name](const Status& stored) {
+    x_jobs.start(x_controls.change_links(edit), [name](const Status& stored) {
         if (stored) {
             log_info("link",
                      "the secrets of the link {} are stored under password.encoder.secret now",
@@ -96,51 +90,40 @@ void LinkControl::renew_secrets(const std::string& name, const LinkRecord& recor
     });
 }
 
-void LinkControl::poll_in(Duration pause) {
-    runtime::Loop& loop = x_controls.runtime.loop;
-    const Instant due = std::max(loop.now() + pause, x_polled_at + kAwaitedPollInterval);
-    if (due >= x_poll_due) {
-        return;
-    }
-    x_poll_due = due;
-    loop.cancel(x_timer);
-    if (!x_is_polling) {
-        x_timer = loop.run_at(due, [this] { poll(); });
-    }
+void LinkControl::poll_soon() {
+    x_is_hurried = true;
+    x_pause.notify();
 }
 
-void LinkControl::poll() {
-    x_is_polling = true;
-    x_poll_due = Instant{Duration::max()};
-    const auto take = [this, waiting = std::exchange(x_waiting, {})] {
+Job<> LinkControl::keep_polling() {
+    CO_TRY(co_await jobs::next_turn(x_controls.runtime.loop));
+    for (;;) {
+        x_is_hurried = false;
+        const auto waiting = std::exchange(x_waiting, {});
+        // Brokers of other releases close the connection at the question.
+        if (!x_sources.all().empty()) {
+            CO_TRY(co_await x_reports.poll());
+        }
         follow_links();
         for (const auto& then : waiting) {
             then({});
         }
-        bool is_changing = false;
-        for (auto& [name, running] : x_running) {
-            is_changing |= running.runner->step();
-        }
-        x_is_polling = false;
-        x_polled_at = x_controls.runtime.loop.now();
-        const Instant asked = std::exchange(x_poll_due, Instant{Duration::max()});
         const auto partitions = static_cast<std::int64_t>(x_reports.partition_count());
-        const Duration usual =
+        Duration pause =
             std::clamp(kPollIntervalPerPartition * partitions, kPollInterval, kPollIntervalMax);
-        if (asked < x_poll_due || !x_running.empty()) {
-            poll_in(std::min(asked - x_polled_at, is_changing ? kHurriedPollInterval : usual));
+        for (auto& [name, running] : x_running) {
+            pause = running.runner->step() ? kHurriedPollInterval : pause;
         }
-    };
-    // Brokers of other releases close the connection at the question.
-    if (x_sources.all().empty()) {
-        take();
-    } else {
-        x_reports.poll(x_life.guard(take));
+        CO_TRY(co_await jobs::after(x_controls.runtime.loop, kAwaitedPollInterval));
+        if (!x_is_hurried) {
+            pause = x_running.empty() ? kPollIntervalWithoutLinks : pause;
+            CO_TRY(co_await x_pause.wait(pause - kAwaitedPollInterval));
+        }
     }
 }
 
 Future<> LinkControl::next_reports() {
-    poll_in({});
+    poll_soon();
     return Future<>([this](const auto& done) { x_waiting.emplace_back(done); });
 }
 
@@ -163,7 +146,7 @@ OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
     if (const auto runner = runner_of(request.name); runner && outcome) {
         (*runner)->hurry();
     }
-    poll_in({});
+    poll_soon();
     co_return outcome;
 }
 

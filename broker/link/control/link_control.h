@@ -8,26 +8,16 @@
 #include "broker/link/control/link_orders.h"
 #include "broker/link/control/link_runner.h"
 #include "broker/link/model/link_sources.h"
+#include "lib/jobs/signal.h"
 
 namespace millrace::broker::link {
 
 class LinkControl {
  public:
-    // They outlive this object.
-    struct Parts {
-        api::Peers peers;
-        api::Services& services;
-        const mirror::MirrorRecords& records;
-        LinkStore& store;
-        const Znodes& znodes;
-        const LinkSources& sources;
-        std::function<void(const std::string& topic)> check_epoch_floor;
-    };
-
-    explicit LinkControl(const Parts& parts);
-    ~LinkControl();
-    LinkControl(const LinkControl&) = delete;
-    LinkControl& operator=(const LinkControl&) = delete;
+    // The references outlive this object.
+    LinkControl(const api::Peers& peers, api::Services& services, const Znodes& znodes,
+                const mirror::MirrorRecords& records, LinkStore& store, const LinkSources& sources,
+                std::function<void(const std::string& topic)> check_epoch_floor);
 
     void links_changed();
     bool is_deposed() const { return x_znodes.is_deposed(); }
@@ -43,8 +33,8 @@ class LinkControl {
 
     void follow_links();
     void renew_secrets(const std::string& name, const LinkRecord& record);
-    void poll_in(Duration pause);
-    void poll();
+    void poll_soon();
+    Job<> keep_polling();
     // Ends once the brokers have reported, before the runners act on the reports.
     Future<> next_reports();
     Result<LinkRunner*> runner_of(const std::string& name) const;
@@ -59,12 +49,9 @@ class LinkControl {
     LinkSetup x_setup{x_controls};
     std::map<std::string, Running> x_running;
     std::vector<std::function<void(Status)>> x_waiting;  // for the next reports
-    bool x_is_polling = false;
-    Instant x_polled_at{};
-    Instant x_poll_due{Duration::max()};
-    runtime::TimerId x_timer = runtime::TimerId::none;
-    jobs::Jobs x_renewals;
-    runtime::Life x_life;
+    bool x_is_hurried = false;
+    jobs::Signal x_pause{x_controls.runtime.loop};
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::broker::link

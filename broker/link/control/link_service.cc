@@ -167,9 +167,9 @@ class BrokerLinks final : public LinkService {
             return fail(Errc::busy, "too many requests about links are waiting");
         }
         if (x_control == nullptr) {
-            x_control = std::make_unique<LinkControl>(
-                LinkControl::Parts{x_peers, x_services, x_mirrors.records(), x_store, x_znodes,
-                                   x_sources, x_hooks.check_epoch_floor});
+            x_control =
+                std::make_unique<LinkControl>(x_peers, x_services, x_znodes, x_mirrors.records(),
+                                              x_store, x_sources, x_hooks.check_epoch_floor);
         }
         return x_control.get();
     }

@@ -22,7 +22,7 @@ constexpr Duration kReportAgeMax = 15s;
 MirrorReports::MirrorReports(api::Services& services, const api::Peers& peers)
     : x_services(services), x_clients(api::with_timeouts(peers, kReportTimeout), "link-reports") {}
 
-void MirrorReports::poll(const std::function<void()>& then) {
+jobs::Future<> MirrorReports::poll() {
     const controller::MetadataCache& metadata = x_services.metadata;
     std::erase_if(x_brokers, [&](const auto& entry) {
         return !entry.second.is_asked && !metadata.is_alive(entry.first);
@@ -46,16 +46,9 @@ void MirrorReports::poll(const std::function<void()>& then) {
                 });
         }
     }
-    const auto once = x_life.guard([then = std::make_shared<std::function<void()>>(then)] {
-        if (const auto waiting = std::exchange(*then, nullptr)) {
-            waiting();
-        }
-    });
-    runtime::Loop& loop = x_services.loop;
-    const runtime::TimerId timer = loop.run_after(kReportPatience, once);
-    std::move(answers).wait([&loop, timer, once] {
-        loop.cancel(timer);
-        loop.post(once);
+    return jobs::Future<>([&](const auto& done) {
+        x_services.loop.run_after(kReportPatience, [done] { done({}); });
+        std::move(answers).wait([this, done] { x_services.loop.post([done] { done({}); }); });
     });
 }
 

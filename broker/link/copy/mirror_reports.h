@@ -1,14 +1,13 @@
 // What the brokers last reported to the controller about their mirror partitions.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <set>
 
 #include "broker/api/call/services.h"
 #include "broker/drivers/broker_clients.h"
 #include "broker/link/model/topic_steps.h"
-#include "lib/runtime/life.h"
+#include "lib/jobs/job.h"
 
 namespace millrace::broker::link {
 
@@ -17,9 +16,8 @@ class MirrorReports {
     // The references outlive this object.
     MirrorReports(api::Services& services, const api::Peers& peers);
 
-    // Asks the brokers that are not being asked. `then` runs once, when they have answered or
-    // when they are overdue.
-    void poll(const std::function<void()>& then);
+    // Asks the brokers that are not being asked. It ends when they have answered or are overdue.
+    jobs::Future<> poll();
 
     // The topic must be in this broker's metadata. The result is valid until the next turn.
     TopicFacts facts_of(const std::string& topic, const mirror::MirrorRecord& record) const;
@@ -62,7 +60,6 @@ class MirrorReports {
     std::map<std::string, Topic> x_topics;
     std::map<std::string, std::int64_t> x_copied_bytes;
     std::size_t x_partition_count = 0;
-    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::link

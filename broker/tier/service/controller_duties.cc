@@ -23,6 +23,17 @@ constexpr events::Kind kTopicObjectsDeleted{"tier_objects_deleted", "tier", LogL
 
 }  // namespace
 
+Future<> raise_feature(api::Cluster& cluster, kafka::Feature feature, std::int16_t level) {
+    const kafka::UpdateFeaturesRequest request{
+        kRaiseTimeoutMs, {{std::string(kafka::info_of(feature).name), level}}};
+    return Future<>([&](const auto& done) {
+        cluster.update_features(request, [done](kafka::ErrorCode error, std::string why) {
+            why = why.empty() ? std::string(kafka::name_of(error)) : why;
+            done(error == kafka::ErrorCode::none ? Status() : fail(Errc::unsupported, why));
+        });
+    });
+}
+
 bool ControllerDuties::is_in_charge() const {
     return x_heads.knows_topics() && server::is_informed_controller(x_services);
 }
@@ -83,16 +94,7 @@ Job<> ControllerDuties::raise_level() {
         co_return {};
     }
     const kafka::FeatureInfo& info = kafka::info_of(kafka::Feature::tier);
-    kafka::UpdateFeaturesRequest request{.timeout_ms = kRaiseTimeoutMs};
-    request.feature_updates.push_back(
-        {.feature = std::string(info.name), .max_version_level = info.max_level});
-    const Status raised = co_await Future<>([&](const auto& done) {
-        x_services.cluster.update_features(
-            request, [done](kafka::ErrorCode error, std::string why) {
-                why = why.empty() ? std::string(kafka::name_of(error)) : why;
-                done(error == kafka::ErrorCode::none ? Status() : fail(Errc::conflict, why));
-            });
-    });
+    const Status raised = co_await raise_feature(x_services.cluster, info.feature, info.max_level);
     co_return with_context(
         fmt::format("tiered topics stay on the disks, because {} cannot be raised", info.name),
         raised);

@@ -16,6 +16,9 @@ using bucket::StoreAccess;
 using jobs::Future;
 using jobs::Job;
 
+// Runs on the controller. Errors: unsupported.
+Future<> raise_feature(api::Cluster& cluster, kafka::Feature feature, std::int16_t level);
+
 class ControllerDuties {
  public:
     // The store is null on a broker without a bucket.
