@@ -70,6 +70,14 @@ Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
         TRY(meanwhile());
     }
     const bool has_faults = x_shared.world.random().chance(0.2);
+    // A restore that a full disk refuses releases its pin, and its cut may have left the window.
+    if (has_faults && meanwhile) {
+        TRY(x_shared.eventually("the restore is checked", [&]() -> Status {
+            const std::string state = TRY(status_of(target, id)).state;
+            return state == kafka::name_of(kafka::RestoreState::checking) ? fail(Errc::busy, state)
+                                                                          : Status{};
+        }));
+    }
     if (has_faults) {
         target.plan_faults(1'500ms);
     }
