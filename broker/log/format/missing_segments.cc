@@ -75,8 +75,9 @@ class CensusTaker {
  private:
     void note(const runtime::DirectoryEntry& entry) {
         x_census.has_list_file |= entry.name == kSegmentListFile;
-        x_has_small_file |= entry.name == kSegmentListFile || entry.name == kLeaderEpochFile ||
-                            entry.name == kPartitionMetadataFile;
+        x_has_small_file |=
+            entry.size > 0 && (entry.name == kSegmentListFile || entry.name == kLeaderEpochFile ||
+                               entry.name == kPartitionMetadataFile);
         x_has_mark |= entry.name == kTierMarkFile;
         const auto file = parse_segment_file_name(entry.name);
         if (!file || file->suffix == kSnapshotSuffix) {
@@ -128,7 +129,7 @@ class CensusTaker {
         }
         BatchCursor cursor = TRY(walk(first));
         const auto header = TRY(cursor.next_intact());
-        return header && header->magic >= 2;
+        return header ? header->magic >= 2 : !orphans_in(0, first).empty();
     }
 
     // Whether a broker was deleting a segment that began in [first, end).
@@ -186,7 +187,9 @@ class CensusTaker {
             x_start = std::max(x_start, epochs->entries().front().start_offset);
             // A crash may come between a deletion and the write of the epochs, so a list goes first.
             const bool is_outdated = x_census.list && !x_list.sizes.contains(first);
-            is_start_known = x_facts.was_closed || !x_census.has_list_file || is_outdated;
+            const bool has_lost_both = !x_census.list && !orphans_in(0, first).empty();
+            is_start_known =
+                x_facts.was_closed || !x_census.has_list_file || is_outdated || has_lost_both;
         }
         if (x_has_mark) {
             const auto mark = decode_tier_mark(TRY(read(kTierMarkFile)));

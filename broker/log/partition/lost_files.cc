@@ -209,7 +209,7 @@ void watch_for_lost_files(LogParts& log) {
         if (!log.life().is_working()) {
             return;
         }
-        (void)save_segment_list(log);
+        (void)write_list(log, true);  // nothing else may tell the next start what is lost
         if (const auto& id = log.topic_id()) {
             (void)log.queue()
                 ->adopt(std::string(kPartitionMetadataFile), 0)

@@ -324,6 +324,16 @@ TEST_CASE("Appends do not go on into a file that a copy has replaced") {
     REQUIRE(own.damaged() == Bases{30});
 }
 
+TEST_CASE("A torn list does not hide the segments before one that is known to be missing") {
+    Replica own;
+    own.end(false);
+    own.files.put(kList, {});
+    own.remove_segment(0);
+    REQUIRE(own.files.remove(file_of(10)));
+    own.start();
+    REQUIRE(own.damaged() == Bases{0, 10});
+}
+
 TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
     const bool truncates = GENERATE(false, true);
     const bool loses_power = GENERATE(false, true);
