@@ -163,8 +163,9 @@ void Changes::produce(const CallPtr& call, const ChangePtr& change, const Extent
     request.topics.push_back(
         {.name = change->topic,
          .partitions = {{.index = to.partition, .records = {.bytes = *batch}}}});
+    constexpr kafka::VersionRange kWithBatches{3, kafka::kDefaultMaxVersion<kafka::ProduceRequest>};
     x_link.ask(
-        kafka::BrokerId(to.leader), std::move(request),
+        kafka::BrokerId(to.leader), std::move(request), kWithBatches,
         [this, call, change, batch](const kafka::ProduceResponse* response,
                                     const Trouble& trouble) {
             if (conclude(*call, *change, trouble ? trouble : append_trouble(*response))) {

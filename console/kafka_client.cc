@@ -221,7 +221,7 @@ void KafkaClient::locate(const CallPtr& call, const std::string& topic, std::int
     if (const Status name = kafka::check_topic_name(topic); !name) {
         return call->fail(Trouble::invalid, name.error().message + ".");
     }
-    ask(kafka::AnyBroker{}, kafka::metadata_request(std::vector{topic}),
+    ask(kafka::AnyBroker{}, kafka::metadata_request(std::vector{topic}), kafka::kWithoutCreation,
         [=, this, then = std::move(then)](const kafka::MetadataResponse* metadata,
                                           const Trouble& trouble) {
             if (const Trouble why = trouble ? trouble : topic_trouble(*metadata, topic)) {

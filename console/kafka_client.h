@@ -54,15 +54,7 @@ class KafkaClient {
     template <class T>
     void ask(admin::Call<T> call, std::type_identity_t<Then<T>> then) {
         call.envelope.retries_most = call.envelope.retries_most.value_or(kRetries);
-        auto take = [this, peer = name_of(call.envelope.target), needs = call.envelope.needs,
-                     then = std::move(then)](Result<T> result) {
-            if (needs && !result && result.error().code == Errc::unsupported) {
-                result = T();
-            }
-            const bool is_answer = result || admin::refusal_of(result) != kafka::ErrorCode::none;
-            then(result ? &*result : nullptr,
-                 is_answer ? kafka_trouble(result) : trouble_of(result.error(), peer));
-        };
+        auto take = telling(call.envelope.target, std::move(then), call.envelope.needs.has_value());
         std::move(call).send(x_cluster, std::move(take));
     }
     // `done` gets the trouble of the request, or of its first item that was refused.
@@ -74,7 +66,12 @@ class KafkaClient {
     }
     // For Metadata, Fetch and Produce.
     template <class Request>
-    void ask(const kafka::Target& target, Request request, Then<kafka::ResponseOf<Request>> then);
+    void ask(const kafka::Target& target, Request request, kafka::VersionRange versions,
+             Then<kafka::ResponseOf<Request>> then) {
+        const std::int32_t retries = std::is_same_v<Request, kafka::ProduceRequest> ? 0 : kRetries;
+        x_cluster.call(target, std::move(request), telling(target, std::move(then)),
+                       {.versions = versions, .retries_most = retries});
+    }
 
     // Finds one partition of the topic, or all for kUnknown, in the order of their numbers. `time`
     // may be kUnknown. If the topic or the partition is not there, it fails the call instead.
@@ -92,6 +89,20 @@ class KafkaClient {
  private:
     static constexpr std::int32_t kRetries = 3;
 
+    template <class T>
+    typename admin::Call<T>::Then telling(const kafka::Target& target, Then<T> then,
+                                          bool is_optional = false) {
+        return [this, peer = name_of(target), is_optional, then = std::move(then)](Result<T> got) {
+            if (is_optional && !got && got.error().code == Errc::unsupported) {
+                got = T();
+            }
+            const bool is_refused = admin::refusal_of(got) != kafka::ErrorCode::none;
+            const Trouble trouble = got          ? kafka_trouble(to_wire(kafka::top_error(*got)))
+                                    : is_refused ? kafka_trouble(got)
+                                                 : trouble_of(got.error(), peer);
+            then(trouble ? nullptr : &*got, trouble);
+        };
+    }
     Trouble trouble_of(const Error& error, const std::string& peer);
     std::string name_of(const kafka::Target& target) const;
     void list_offsets(const std::string& topic, std::int64_t timestamp,
@@ -103,31 +114,5 @@ class KafkaClient {
     kafka::ClusterClient x_cluster;
     bool x_is_refreshing = false;
 };
-
-template <class Request>
-void KafkaClient::ask(const kafka::Target& target, Request request,
-                      Then<kafka::ResponseOf<Request>> then) {
-    using kafka::ApiKey;
-    constexpr auto kKey = static_cast<ApiKey>(Request::kApiKey);
-    kafka::ClusterClient::Plan<Request> plan;
-    plan.retries_most = kKey == ApiKey::produce ? 0 : kRetries;
-    if constexpr (kKey == ApiKey::metadata) {
-        plan.versions.least = 4;  // earlier ones create topics unasked
-    } else if constexpr (kKey == ApiKey::fetch) {
-        plan.versions = {4, 12};  // later ones name topics by their IDs
-    } else if constexpr (kKey == ApiKey::produce) {
-        plan.versions.least = 3;  // earlier ones have no record batches
-    }
-    x_cluster.call(
-        target, std::move(request),
-        [this, peer = name_of(target),
-         then = std::move(then)](const Result<kafka::ResponseOf<Request>>& response) {
-            const Trouble trouble =
-                response ? kafka_trouble(std::to_underlying(kafka::top_error(*response)))
-                         : trouble_of(response.error(), peer);
-            then(trouble ? nullptr : &*response, trouble);
-        },
-        plan);
-}
 
 }  // namespace millrace::console

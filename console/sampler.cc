@@ -68,7 +68,7 @@ void Sampler::sample() {
 // The broker that is asked may hang, so after a while another one is asked too. The first answer counts.
 void Sampler::ask_metadata(const kafka::Target& target) {
     const bool is_first = std::holds_alternative<kafka::AnyBroker>(target);
-    x_link.ask(target, kafka::metadata_request(std::nullopt),
+    x_link.ask(target, kafka::metadata_request(std::nullopt), kafka::kWithoutCreation,
                [this, is_first, number = x_started](const kafka::MetadataResponse* metadata,
                                                     const Trouble& trouble) {
                    if (number == x_started && x_awaits_metadata && (is_first || !trouble)) {

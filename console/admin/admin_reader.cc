@@ -11,6 +11,8 @@
 namespace millrace::console {
 namespace {
 
+constexpr std::string_view kRightForAcls = "Describe on the cluster";  // and for credentials
+constexpr std::string_view kRightForQuotas = "DescribeConfigs on the cluster";
 constexpr std::array kOpenStates{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"};
 
 // Returns why some transactions are missing, or the empty text.
@@ -31,28 +33,15 @@ std::string take_transactions(std::int32_t broker,
 
 }  // namespace
 
-void AdminReader::ask_acls(const KafkaClient::Then<admin::Acls>& then) {
-    x_link.ask(admin::describe_acls(), [then](const admin::Acls* response, const Trouble& trouble) {
-        then(response, needing("Describe on the cluster", trouble));
-    });
-}
-
-void AdminReader::ask_quotas(const KafkaClient::Then<admin::Quotas>& then) {
-    x_link.ask(admin::describe_quotas(),
-               [then](const admin::Quotas* response, const Trouble& trouble) {
-                   then(response, needing("DescribeConfigs on the cluster", trouble));
-               });
-}
-
 void AdminReader::read_acls(const CallPtr& call) {
-    ask_acls([call](const admin::Acls* response, const Trouble& trouble) {
-        trouble ? call->fail(trouble) : show_acls(*call, *response);
+    x_link.ask(admin::describe_acls(), [call](const auto* response, const Trouble& trouble) {
+        trouble ? call->fail(needing(kRightForAcls, trouble)) : show_acls(*call, *response);
     });
 }
 
 void AdminReader::read_quotas(const CallPtr& call) {
-    ask_quotas([call](const admin::Quotas* response, const Trouble& trouble) {
-        trouble ? call->fail(trouble) : show_quotas(*call, *response);
+    x_link.ask(admin::describe_quotas(), [call](const auto* response, const Trouble& trouble) {
+        trouble ? call->fail(needing(kRightForQuotas, trouble)) : show_quotas(*call, *response);
     });
 }
 
@@ -60,26 +49,24 @@ void AdminReader::read_users(const CallPtr& call) {
     const auto sources = std::make_shared<UserSources>();
     const auto failure = std::make_shared<Trouble>();
     runtime::CountDown open;
-    const auto into = [&](auto UserSources::* part, const char* what) {
+    const auto into = [&](auto UserSources::* part, const char* what, std::string_view right) {
         return [=, done = open.add()](const auto* response, const Trouble& trouble) {
             if (!trouble) {
                 (*sources).*part = *response;
             } else if (trouble.kind != Trouble::not_configured) {
-                *failure = trouble;
+                *failure = needing(right, trouble);
                 call->warn(fmt::format("The {} are unknown, so users may be missing. {}", what,
-                                       trouble.message));
+                                       failure->message));
             }
             done();
         };
     };
-    ask_quotas(into(&UserSources::quotas, "quotas"));
-    ask_acls(into(&UserSources::acls, "ACLs"));
+    x_link.ask(admin::describe_quotas(), into(&UserSources::quotas, "quotas", kRightForQuotas));
+    x_link.ask(admin::describe_acls(), into(&UserSources::acls, "ACLs", kRightForAcls));
     x_link.ask(admin::describe_credentials(),
-               [take = into(&UserSources::credentials, "SCRAM credentials")](
+               [take = into(&UserSources::credentials, "SCRAM credentials", kRightForAcls)](
                    const admin::ScramUsers* response, const Trouble& trouble) {
-                   const Trouble why =
-                       trouble ? trouble : kafka_trouble(admin::check_all(*response));
-                   take(response, needing("Describe on the cluster", why));
+                   take(response, trouble ? trouble : kafka_trouble(admin::check_all(*response)));
                });
     std::move(open).wait([call, sources, failure] {
         sources->credentials || sources->acls || sources->quotas ? show_users(*call, *sources)

@@ -27,8 +27,6 @@ class AdminReader {
     void read_transactions(const CallPtr& call);
 
  private:
-    void ask_acls(const KafkaClient::Then<admin::Acls>& then);
-    void ask_quotas(const KafkaClient::Then<admin::Quotas>& then);
     // `done` gets the reason why transactions are missing, or the empty text.
     void ask_coordinator(std::int32_t broker, const std::shared_ptr<OpenTransactions>& open,
                          const std::function<void(const std::string&)>& done);

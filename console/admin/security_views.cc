@@ -96,21 +96,19 @@ void show_acls(Call& call, const kafka::admin::Acls& acls) {
                   .name = call.text("topic")};
     }
     const std::string principal = std::string(kUserPrefix) + call.text("user");
-    std::deque<kafka::AclBinding> bindings;
     std::deque<std::string> names;
     std::vector<Row> rows;
-    for (const auto& [pattern, acl] : acls) {
+    for (const kafka::AclBinding& binding : acls) {
+        const auto& [pattern, entry] = binding;
         if (!filter.matches(pattern) ||
-            (call.has("user") && acl.principal != principal && acl.principal != kEveryUser)) {
+            (call.has("user") && entry.principal != principal && entry.principal != kEveryUser)) {
             continue;
         }
-        bindings.push_back({pattern, acl});
-        const kafka::AclEntry& entry = bindings.back().entry;
         names.push_back(fmt::format(
             "{} {} {} {} {} {} {}", entry.principal, kafka::pascal_name(pattern.type), pattern.name,
             kafka::pascal_name(pattern.pattern_type), kafka::pascal_name(entry.permission),
             kafka::pascal_name(entry.operation), entry.host));
-        rows.push_back({names.back(), &bindings.back()});
+        rows.push_back({names.back(), &binding});
     }
     call.answer({{"acls", call.page(by_name(std::move(rows)), acl_json)}});
 }

@@ -132,7 +132,8 @@ class RecordReader::Job : public std::enable_shared_from_this<Job> {
                 kFetchBytes / static_cast<std::int32_t>(partitions.size()), kPartitionBytesMin);
         }
         const std::int32_t first = partitions[0].partition;
-        x_reader.x_link.ask(kafka::BrokerId(leader), std::move(request),
+        constexpr kafka::VersionRange kWithTopicNames{4, 12};
+        x_reader.x_link.ask(kafka::BrokerId(leader), std::move(request), kWithTopicNames,
                             [=, this, self = shared_from_this()](
                                 const kafka::FetchResponse* response, const Trouble& trouble) {
                                 trouble ? abandon(leader, trouble.message)

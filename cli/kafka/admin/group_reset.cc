@@ -27,11 +27,7 @@ Result<CommittedOffsets> offsets_at(AdminSession& session,
     CommittedOffsets offsets;
     std::vector<kafka::TopicPartition> without;
     for (const auto& [partition, found] : session.offsets(partitions, timestamp)) {
-        if (!found) {
-            return fail(found.error().code,
-                        fmt::format("{}: {}", partition.to_string(), found.error().message));
-        }
-        if (found->offset >= 0) {
+        if (TRY(with_context(partition.to_string(), found)).offset >= 0) {
             offsets[partition] = found->offset;
         } else {
             without.push_back(partition);

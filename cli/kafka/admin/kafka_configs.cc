@@ -128,9 +128,10 @@ Result<KnownGroups> known_groups(AdminSession& session) {
     for (const GroupListing& group : TRY(list_groups(session))) {
         known.names.insert(group.group);
     }
-    const auto listed = session.ask_since(
-        1, kafka::AnyBroker{},
-        kafka::ListConfigResourcesRequest{{std::to_underlying(admin::ConfigType::group)}});
+    const auto listed = session.ask(
+        kafka::AnyBroker{},
+        kafka::ListConfigResourcesRequest{{std::to_underlying(admin::ConfigType::group)}},
+        {.versions = {1, 1}});
     known.is_complete = listed && listed->error_code == 0;
     if (known.is_complete) {
         for (const auto& resource : listed->config_resources) {

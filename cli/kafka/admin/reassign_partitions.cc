@@ -187,7 +187,7 @@ class Reassigner {
     Result<kafka::BrokerRacks> brokers() {
         kafka::MetadataRequest request;
         request.topics.emplace();  // none
-        const auto metadata = TRY(x_session.ask_since(1, kafka::AnyBroker{}, std::move(request)));
+        const auto metadata = TRY(x_session.ask(kafka::AnyBroker{}, std::move(request)));
         kafka::BrokerRacks racks;
         for (const auto& broker : metadata.brokers) {
             racks[broker.node_id] = broker.rack.value_or("");

@@ -60,7 +60,7 @@ constexpr std::array<std::string_view, 7> kStreamsResetScenarios{
 constexpr std::string_view kInternalTopics =
     R"(.*-(changelog|repartition|subscription-(registration|response)-topic))"
     R"(|.+-KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)";
-constexpr std::int16_t kFirstLeaveWithMembers = 3;
+constexpr kafka::VersionRange kLeaveWithMembers{3, 5};
 constexpr std::int32_t kDeleteMillis = 30'000;
 
 using Names = std::vector<std::string>;
@@ -123,11 +123,7 @@ class OffsetPlanner {
     Result<CommittedOffsets> at(std::int64_t timestamp) {
         CommittedOffsets offsets;
         for (const auto& [partition, found] : x_session.offsets(x_partitions, timestamp)) {
-            if (!found) {
-                return fail(found.error().code,
-                            fmt::format("{}: {}", partition.to_string(), found.error().message));
-            }
-            offsets[partition] = found->offset;
+            offsets[partition] = TRY(with_context(partition.to_string(), found)).offset;
             if (x_settings.reads_committed && timestamp != kEarliestTimestamp) {
                 offsets[partition] = std::min(found->offset, TRY(last_stable_offset(partition)));
             }
@@ -329,8 +325,8 @@ class Resetter {
         if (x_is_dry_run) {
             return {};
         }
-        const auto response = TRY(
-            x_session.ask_since(kFirstLeaveWithMembers, admin::coordinator_of(x_group), request));
+        const auto response = TRY(x_session.ask(admin::coordinator_of(x_group), request,
+                                                {.versions = kLeaveWithMembers}));
         TRY(check_code(response.error_code));
         for (const auto& member : response.members) {
             const auto code = kafka::error_from_wire(member.error_code);

@@ -52,12 +52,6 @@ class AdminSession {
             x_cluster->call(std::move(whom), std::move(request), std::move(then), plan);
         });
     }
-    // The same with a request that needs at least this version.
-    template <class Request>
-    auto ask_since(std::int16_t version, kafka::Target whom, Request request) {
-        return ask(std::move(whom), std::move(request),
-                   {.versions = {version, kafka::kDefaultMaxVersion<Request>}});
-    }
 
     Result<kafka::MetadataResponse> metadata(const std::vector<std::string>& topics = {}) {
         return fetch_metadata(x_runner, *x_cluster, topics);

@@ -13,24 +13,20 @@
 namespace millrace::cli {
 namespace {
 
-Result<NotedOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
-                                    const CopiedEnds& ends) {
-    NotedOffsets offsets;
+Result<admin::NewOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
+                                         const CopiedEnds& ends) {
+    admin::NewOffsets offsets;
     for (const auto& [at, committed] : TRY(cluster.ask(admin::fetch_offsets(group, true)))) {
         if (TRY(committed).offset >= 0 && ends.contains(at)) {
-            offsets[at] = {committed->offset, committed->metadata};
+            offsets[at] = *committed;
         }
     }
     return offsets;
 }
 
-// The epoch stays -1: Java's consumer would wait in silence for this cluster's far higher one.
-Status commit_at_source(CopyPeer& source, const std::string& group, const NotedOffsets& offsets) {
-    admin::NewOffsets wanted;
-    for (const auto& [at, committed] : offsets) {
-        wanted[at] = {.offset = committed.offset, .metadata = committed.metadata};
-    }
-    const Status stored = admin::check_all(TRY(source.ask(admin::commit_offsets(group, wanted))));
+Status commit_at_source(CopyPeer& source, const std::string& group,
+                        const admin::NewOffsets& offsets) {
+    const Status stored = admin::check_all(TRY(source.ask(admin::commit_offsets(group, offsets))));
     if (admin::refusal_of(stored) == kafka::ErrorCode::unknown_member_id) {
         return invalid("it has members at the source; stop them");
     }
@@ -57,7 +53,7 @@ Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std:
     // The members are looked at first, because the last of them commits when it leaves.
     const bool is_active = reads_any(TRY(describe_group(session, group)), ends);
     CopyPeer here(session.runner(), session.cluster());
-    const NotedOffsets offsets = TRY(stable_offsets(here, group, ends));
+    const admin::NewOffsets offsets = TRY(stable_offsets(here, group, ends));
     if (offsets.empty()) {
         return false;
     }
@@ -78,7 +74,7 @@ Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std:
 
 }  // namespace
 
-OffsetsToCommit offsets_to_commit(const NotedOffsets& here, const NotedOffsets& at_source,
+OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::NewOffsets& at_source,
                                   const CopiedEnds& ends) {
     OffsetsToCommit wanted;
     for (const auto& [at, committed] : here) {
@@ -87,9 +83,10 @@ OffsetsToCommit offsets_to_commit(const NotedOffsets& here, const NotedOffsets& 
             continue;
         }
         const std::int64_t offset = std::min(committed.offset, *end);
-        const NotedOffset* const present = find_value(at_source, at);
+        const admin::GroupOffset* const present = find_value(at_source, at);
         if (present == nullptr || present->offset < offset) {
-            wanted.offsets[at] = {offset, committed.metadata};
+            // Java's consumer would wait in silence for this cluster's far higher epoch.
+            wanted.offsets[at] = {offset, -1, committed.metadata};
         } else if (present->offset > offset) {
             wanted.is_ahead_at_source = true;
         }

@@ -8,26 +8,19 @@
 
 #include "cli/kafka/connection/admin_session.h"
 #include "cli/kafka/link/copy_back_peer.h"
+#include "lib/kafka/admin/groups.h"
 
 namespace millrace::cli {
 
-// A committed offset with the note that the consumer has stored beside it.
-struct NotedOffset {
-    std::int64_t offset = 0;
-    std::string metadata;
-
-    bool operator==(const NotedOffset&) const = default;
-};
-using NotedOffsets = std::map<kafka::TopicPartition, NotedOffset>;
 // Where each partition that was copied back ends.
 using CopiedEnds = std::map<kafka::TopicPartition, std::int64_t>;
 
 struct OffsetsToCommit {
-    NotedOffsets offsets;
+    admin::NewOffsets offsets;
     bool is_ahead_at_source = false;  // in at least one partition, which is left alone
 };
 // An offset is never lowered, because the group may have gone on at the source.
-OffsetsToCommit offsets_to_commit(const NotedOffsets& here, const NotedOffsets& at_source,
+OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::NewOffsets& at_source,
                                   const CopiedEnds& ends);
 
 // Tries every group, and prints what it did. Errors: conflict, if some groups were not copied.

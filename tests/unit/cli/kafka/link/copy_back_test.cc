@@ -207,10 +207,14 @@ TEST_CASE("Only promoted topics go back, and only to the topic that they came fr
 
 TEST_CASE("The offsets of a group go back raised only, and not beyond the end") {
     const auto at = [](int index) { return kafka::TopicPartition{"t", kafka::PartitionId(index)}; };
-    const OffsetsToCommit wanted = offsets_to_commit(
-        {{at(0), {15, "note"}}, {at(1), {99, ""}}, {at(2), {5, ""}}, {at(3), {7, ""}}},
-        {{at(0), {10, ""}}, {at(2), {6, ""}}}, {{at(0), 20}, {at(1), 20}, {at(2), 20}});
-    REQUIRE(wanted.offsets == NotedOffsets{{at(0), {15, "note"}}, {at(1), {20, ""}}});
+    const OffsetsToCommit wanted =
+        offsets_to_commit({{at(0), {15, 1000, "note"}}, {at(1), {99}}, {at(2), {5}}, {at(3), {7}}},
+                          {{at(0), {10}}, {at(2), {6}}}, {{at(0), 20}, {at(1), 20}, {at(2), 20}});
+    REQUIRE(wanted.offsets.size() == 2);
+    REQUIRE(wanted.offsets.at(at(0)).offset == 15);
+    REQUIRE(wanted.offsets.at(at(0)).leader_epoch == -1);
+    REQUIRE(wanted.offsets.at(at(0)).metadata == "note");
+    REQUIRE(wanted.offsets.at(at(1)).offset == 20);
     REQUIRE(wanted.is_ahead_at_source);
 }
 
