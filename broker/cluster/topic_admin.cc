@@ -9,6 +9,8 @@
 #include "broker/metadata/topic_collisions.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/cordon.h"
+#include "lib/jobs/in_parallel.h"
+#include "lib/jobs/signal.h"
 
 namespace millrace::broker::server {
 
@@ -63,43 +65,26 @@ TopicAdmin::BatchPtr TopicAdmin::make_batch(api::CreateOptions options,
     return std::make_shared<Batch>(std::move(options), std::move(then), x_loop.now() + retry_time);
 }
 
-// is_turn_due keeps the topics that finish inside this function from scheduling a turn.
-void TopicAdmin::take_turn(const BatchPtr& batch) {
-    batch->is_turn_due = true;
-    const std::size_t end = std::min(batch->outcomes.size(), batch->finished + kTopicsUnderWayMax);
-    const std::size_t finished_before = batch->finished;
-    while (batch->begun < end) {
-        const std::size_t at = batch->begun++;
-        if (x_is_closed && x_is_closed()) {
-            finish_topic(batch, at,
-                         Refusal{kafka::ErrorCode::policy_violation,
-                                 "The cluster waits for a restore; see millrace backup status."});
-        } else {
-            x_jobs.start(batch->begin(*batch, at),
-                         std::bind_front(&TopicAdmin::finish_topic, this, batch, at));
-        }
-    }
-    batch->is_turn_due = false;
-    if (batch->finished == batch->outcomes.size()) {
-        await_cluster(batch);
-    } else if (batch->finished > finished_before) {
-        schedule_turn(batch);
-    }
+void TopicAdmin::run(const BatchPtr& batch) {
+    const auto step = [this, batch](std::size_t at) { return run_topic(*batch, at); };
+    x_jobs.start(jobs::in_parallel(batch->outcomes.size(), kTopicsUnderWayMax, step),
+                 [this, batch](const Status& /*always_ok*/) { await_cluster(batch); });
 }
 
-void TopicAdmin::schedule_turn(const BatchPtr& batch) {
-    if (!std::exchange(batch->is_turn_due, true)) {
-        x_loop.post(x_life.guard([this, batch] { take_turn(batch); }));
+// The topics of a large request end in a later turn, so that it does not hold the loop.
+jobs::Job<> TopicAdmin::run_topic(Batch& batch, std::size_t at) {
+    Refusal refusal{kafka::ErrorCode::policy_violation,
+                    "The cluster waits for a restore; see millrace backup status."};
+    if (!x_is_closed || !x_is_closed()) {
+        const Result<Refusal> result = co_await batch.begin(batch, at);
+        refusal = result ? *result : to_kafka(fail(result.error()));
     }
-}
-
-void TopicAdmin::finish_topic(const BatchPtr& batch, std::size_t at,
-                              const Result<Refusal>& result) {
-    Refusal refusal = result ? *result : to_kafka(fail(result.error()));
-    batch->outcomes[at].error = refusal.error;
-    batch->outcomes[at].message = std::move(refusal.message);
-    ++batch->finished;
-    schedule_turn(batch);
+    batch.outcomes[at].error = refusal.error;
+    batch.outcomes[at].message = std::move(refusal.message);
+    if (batch.outcomes.size() > kTopicsUnderWayMax) {
+        CO_TRY(co_await jobs::next_turn(x_loop));
+    }
+    co_return {};
 }
 
 ChangeOptions TopicAdmin::retries_of(const Batch& batch) const {
@@ -169,7 +154,7 @@ void TopicAdmin::create_topics(std::vector<controller::TopicSpec> topics,
     batch->is_seen = [this](const TopicOutcome& outcome) {
         return has_all_leaders(x_metadata, outcome);
     };
-    take_turn(batch);
+    run(batch);
 }
 
 TopicAdmin::TopicJob TopicAdmin::create_topic(Batch& batch, std::size_t at,
@@ -257,7 +242,7 @@ void TopicAdmin::add_partitions(std::vector<controller::MorePartitions> topics,
         const auto* last = x_metadata.partition(outcome.topic, outcome.partitions - 1);
         return last != nullptr && last->leader_epoch >= 0;
     };
-    take_turn(batch);
+    run(batch);
 }
 
 // The partitions are planned once. After a lost answer, the znode shows whether they are written.
@@ -319,7 +304,7 @@ void TopicAdmin::delete_topics(std::vector<std::string> topics, std::int32_t tim
         return x_metadata.topic(outcome.topic) == nullptr &&
                (is_gone || core.is_deleted_where_live(outcome.topic));
     };
-    take_turn(batch);
+    run(batch);
 }
 
 // The name may pass to another topic in the turns since the request came, and while an answer is lost.

@@ -14,7 +14,6 @@
 #include "broker/cluster/controller_driver.h"
 #include "broker/cluster/znodes.h"
 #include "broker/metadata/topic_writes.h"
-#include "lib/runtime/life.h"
 
 namespace millrace::broker::server {
 
@@ -50,17 +49,12 @@ class TopicAdmin {
         std::function<TopicJob(Batch&, std::size_t)> begin;
         std::function<bool(const api::TopicOutcome&)> is_seen;  // the cluster shows the change
         std::map<std::string, std::size_t> planned;             // new topics, and their outcomes
-        std::size_t begun = 0;
-        std::size_t finished = 0;
-        bool is_turn_due = false;
     };
     using BatchPtr = std::shared_ptr<Batch>;
 
     BatchPtr make_batch(api::CreateOptions options, api::TopicOutcomes then) const;
-    void take_turn(const BatchPtr& batch);
-    void schedule_turn(const BatchPtr& batch);
-    void finish_topic(const BatchPtr& batch, std::size_t at,
-                      const Result<controller::Refusal>& result);
+    void run(const BatchPtr& batch);
+    jobs::Job<> run_topic(Batch& batch, std::size_t at);
     ChangeOptions retries_of(const Batch& batch) const;
     void await_cluster(const BatchPtr& batch);
 
@@ -82,7 +76,6 @@ class TopicAdmin {
     std::set<std::string, std::less<>> x_being_created;  // automatic ones: asked for once
     std::function<bool()> x_is_closed;
     jobs::Jobs x_jobs;
-    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::server
