@@ -20,8 +20,10 @@ using controller::Refusal;
 
 namespace {
 
-constexpr events::Kind kTopicCreated{"topic_created", "topics"};
-constexpr events::Kind kPartitionsAdded{"partitions_added", "topics"};
+constexpr events::Kind kTopicCreated{"topic_created", "topics", LogLevel::info,
+                                     events::Weight::audit};
+constexpr events::Kind kPartitionsAdded{"partitions_added", "topics", LogLevel::info,
+                                        events::Weight::audit};
 constexpr events::Kind kDeletionRequested{"deletion_requested", "topics", LogLevel::info,
                                           events::Weight::audit};
 
