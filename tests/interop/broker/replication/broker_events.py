@@ -26,7 +26,7 @@ def expect(rig, pattern):
 
 
 def outage(rig):
-    site = rig.new_site(count=2, settings=["min.insync.replicas=1"]).start()
+    site = rig.new_site(count=2, settings=["min.insync.replicas=1", "controlled.shutdown.enable=false"]).start()
     place = site.create("orders", 60)
     controller = site.router.call(CONTROLLER, "Metadata", 12, topics=[])["controller_id"]
     last, first = sorted(site.brokers, key=lambda broker: broker.id != controller)
