@@ -35,8 +35,9 @@ void handle_describe_groups(Services& services, kafka::DescribeGroupsRequest req
             answer.authorized_operations = access.operations(ResourceType::group, group_id);
         }
         // Kafka 3.9 hides the assignments of a group that is rebalancing, and Kafka 4 shows them.
-        const bool shows_assignments = call.version() >= kAlwaysAssignmentsFrom ||
-                                       found.state == name_of(group::GroupState::stable);
+        const bool shows_assignments =
+            (call.version() >= kAlwaysAssignmentsFrom && services.groups.has_consumer_groups()) ||
+            found.state == name_of(group::GroupState::stable);
         for (const group::DescribedMember& member : found.members) {
             answer.members.push_back(
                 {.member_id = member.member_id,

@@ -16,7 +16,11 @@ function severity({ loss, level }) {
 
 /** @param {BrokerEvent} event */
 function subjects({ topic, group }) {
-  return [topic && link(address(["topics", topic, "events"]), "Topic"), " ", group && link(address(["groups", group, "events"]), "Group")];
+  return [
+    topic && link(address(["topics", topic, "events"]), "Topic"),
+    topic && group && ", ",
+    group && link(address(["groups", group, "events"]), "Group"),
+  ];
 }
 
 /** @param {{topic?: string, group?: string}} subject */
