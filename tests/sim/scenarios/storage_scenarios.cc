@@ -61,8 +61,11 @@ class WatchedScenario : public StorageScenario {
     }
     // Without the records that the broker has set aside.
     std::vector<StoredSegment> segments_of_log(const std::string& broker, std::int32_t partition) {
-        return stored_segments(x_world.disk(broker),
-                               fmt::format("{}/{}-{}", kLogDirectory, kTopic, partition));
+        auto all = stored_segments(x_world.disk(broker),
+                                   fmt::format("{}/{}-{}", kLogDirectory, kTopic, partition));
+        std::erase_if(all,
+                      [](const StoredSegment& one) { return one.name.contains(".replaced-"); });
+        return all;
     }
     void add_client(const std::string& name, MakeProgram make) {
         x_world.add_machine(name, {}, std::move(make));
