@@ -31,7 +31,23 @@ struct EarlyDeletion {
         return files.rename(path, first);
     }
 
+    // A longer name needs room in the directory too, which the time indexes then give up.
     Status operator()(runtime::FileSystem& files) const {
+        Status deleted = delete_files(files);
+        if (deleted || deleted.error().code != Errc::disk_full) {
+            return deleted;
+        }
+        for (const auto& file : dropped) {
+            const std::string path = file->path();
+            if (path.ends_with(std::string(kTimeIndexSuffix).append(kDeletedSuffix))) {
+                TRY(ignore_missing(files.remove(path.substr(0, path.rfind('.')))));
+                TRY(file->abandon());
+            }
+        }
+        return delete_files(files);
+    }
+
+    Status delete_files(runtime::FileSystem& files) const {
         TRY(create_first(files));
         TRY(as_failed_sync(files.sync_directory(folder)));
         for (const auto& file : dropped) {
