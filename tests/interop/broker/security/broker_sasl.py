@@ -246,6 +246,33 @@ def private_authorities(cluster):
     checks.equal("but only under its name", logs_in("127.0.0.1", flags).returncode, 1)
 
 
+def rotated_authority(cluster):
+    """A broker reads the PEM file that it trusts for a provider again, without a restart."""
+    folder = cluster.folder / "rotation"
+    folder.mkdir()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cluster.pem)
+    provider, trusted = Provider(folder, context), folder / "trusted.pem"
+    provider.url = f"https://localhost:{provider.server_port}"
+    trusted.write_bytes(openssl("req", "-x509", "-key", provider.files["EC"], "-subj", "/CN=former"))
+    entry = jaas("OAUTHBEARER", **{"ssl.truststore.type": "PEM", "ssl.truststore.location": trusted})
+    broker = sasl_broker(cluster.binaries / "millrace-broker", folder, cluster.zookeeper.address + "/rotation", 0,
+                         ["sasl.enabled.mechanisms=OAUTHBEARER", "inter.broker.listener.name=OPEN", *provider.broker_lines(),
+                          mechanism_line("OAUTHBEARER", "sasl.jaas.config", entry)])
+
+    def is_taken():
+        with Wire(broker.secure_port) as wire:
+            return b"invalid_token" not in log_in(wire, "OAUTHBEARER", f"n,,\1auth=Bearer {provider.token()}\1\1".encode())
+
+    try:
+        broker.start()
+        checks.check("an untrusted provider gives no keys", holds_within(lambda: "not trusted" in broker.log_text(10 ** 6)) and not is_taken())
+        trusted.write_bytes(openssl("x509", "-in", cluster.pem))
+        checks.check("until the file names its authority", holds_within(is_taken))
+    finally:
+        broker.kill()
+
+
 def quotas(cluster):
     def throttle_of(user):
         """A throttled fetch is not counted, so one is as good as the next."""
@@ -465,7 +492,7 @@ def main(binaries):
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, binaries)
         for part in (credentials, clients, over_tls, states, bearer_tokens, private_authorities, quotas, delegation, token_limits, checked_settings,
-                     changed_logins, by_zookeeper, entry_for_scram):
+                     changed_logins, by_zookeeper, entry_for_scram, rotated_authority):
             part(cluster)
         log = cluster.first.log_text(10 ** 8)
         checks.check("the log names user and reason", "wrong password for user 'ann'" in log)
