@@ -95,16 +95,11 @@ int exit_code_of(const Error& error) {
 }
 
 Result<kube::ApiServerAddress> parse_server(std::string_view url) {
-    constexpr std::string_view kScheme = "http://";
-    if (!url.starts_with(kScheme)) {
+    if (!url.starts_with("http://")) {
         return fail(Errc::invalid_argument,
                     fmt::format("--server: '{}' does not begin with http://", url));
     }
-    url.remove_prefix(kScheme.size());
-    if (url.ends_with('/')) {
-        url.remove_suffix(1);
-    }
-    const runtime::Endpoint at = TRY(runtime::Endpoint::parse(url));
+    const runtime::Endpoint at = TRY(runtime::ServerUrl::parse(url)).address;
     return kube::ApiServerAddress{
         .host = at.host, .port = at.port, .tls = false, .ca_file = "", .token_file = ""};
 }

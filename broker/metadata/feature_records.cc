@@ -10,6 +10,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 
 namespace millrace::broker::controller {
 namespace {
@@ -28,13 +29,6 @@ Bytes json_bytes(const nlohmann::json& json) {
     return to_bytes(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
-// Returns null where the member is missing.
-const nlohmann::json& member_of(const nlohmann::json& json, std::string_view name) {
-    static const nlohmann::json missing;
-    const auto found = json.find(name);
-    return found == json.end() ? missing : *found;
-}
-
 // Returns -1 for anything but an integer.
 std::int64_t integer_of(const nlohmann::json& json) {
     return json.is_number_integer() ? json.get<std::int64_t>() : -1;
@@ -51,7 +45,7 @@ nlohmann::json levels_json(const kafka::FeatureLevels& levels) {
 }
 
 Result<kafka::FeatureLevels> levels_in(const nlohmann::json& record, std::string_view field) {
-    const nlohmann::json& json = member_of(record, field);
+    const nlohmann::json& json = value_at(record, {field});
     if (!json.is_object()) {
         return fail(Errc::malformed, fmt::format("\"{}\" is not an object", field));
     }
@@ -92,12 +86,12 @@ Bytes encode(const LevelsRecord& record) {
 
 Result<LevelsRecord> decode_levels(BytesView bytes) {
     const nlohmann::json json = TRY(read_json(as_text(bytes)));
-    const std::int64_t version = integer_of(member_of(json, "version"));
+    const std::int64_t version = integer_of(value_at(json, {"version"}));
     if (version > kLevelsVersion) {
         return fail(Errc::unsupported,
                     fmt::format("this release does not support version {} of the znode", version));
     }
-    LevelsRecord record{.epoch = integer_of(member_of(json, "epoch"))};
+    LevelsRecord record{.epoch = integer_of(value_at(json, {"epoch"}))};
     if (version < 1 || record.epoch < 1 || record.epoch > INT32_MAX) {
         return fail(Errc::malformed, R"("version" and "epoch" must be positive 32-bit integers)");
     }
@@ -141,17 +135,17 @@ Bytes encode(const FeatureReport& report) {
 Result<FeatureReport> decode_feature_report(BytesView bytes) {
     const nlohmann::json json = TRY(read_json(as_text(bytes)));
     FeatureReport report;
-    report.survey = integer_of(member_of(json, "survey"));
-    report.group_partitions = partitions_in(member_of(json, "group_partitions"));
-    report.transaction_partitions = partitions_in(member_of(json, "transaction_partitions"));
+    report.survey = integer_of(value_at(json, {"survey"}));
+    report.group_partitions = partitions_in(value_at(json, {"group_partitions"}));
+    report.transaction_partitions = partitions_in(value_at(json, {"transaction_partitions"}));
     for (std::size_t i = 0; i < kafka::kFeatures.size(); ++i) {
         for (const auto& [name, member] : kDependentLists) {
-            const auto& entry = member_of(member_of(json, kafka::kFeatures.at(i).name), name);
+            const auto& entry = value_at(value_at(json, {kafka::kFeatures.at(i).name}), {name});
             Dependents::List& list = report.dependents.at(i).*member;
-            for (const nlohmann::json& phrase : member_of(entry, "first")) {
+            for (const nlohmann::json& phrase : value_at(entry, {"first"})) {
                 list.add(phrase.is_string() ? phrase.get<std::string>() : std::string());
             }
-            if (const auto count = integer_of(member_of(entry, "count"));
+            if (const auto count = integer_of(value_at(entry, {"count"}));
                 std::cmp_greater(count, list.count)) {
                 list.count = static_cast<std::size_t>(count);
             }

@@ -67,14 +67,13 @@ std::string exported_part(std::optional<BytesView> bytes, const Meaning& meaning
 }
 
 std::string exported_headers(const kafka::Record& record) {
-    std::string list = "[";
+    ArrayText list;
     for (const auto& [key, value] : record.headers) {
         ObjectText out;
         is_plain_text(key) ? out.shown("key", key) : out.shown("key_base64", to_base64(key));
-        list.append(list.size() > 1 ? "," : "")
-            .append(out.json("value", exported_part(value)).close());
+        list.add(out.json("value", exported_part(value)).close());
     }
-    return list + ']';
+    return list.close();
 }
 
 // The cell of a key or a value, and that of its format.

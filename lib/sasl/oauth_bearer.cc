@@ -8,6 +8,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
+#include "lib/base/json_path.h"
 #include "lib/base/text.h"
 #include "lib/sasl/jwt.h"
 #include "lib/sasl/text.h"
@@ -242,7 +243,7 @@ Result<std::unique_ptr<Login>> make_unsecured_login(const JaasEntry& entry,
                                                     std::function<WallTime()> clock) {
     nlohmann::json claims = TRY(claims_of(entry));
     const std::string subject = entry.option("unsecuredLoginPrincipalClaimName").value_or("sub");
-    if (text_member(claims, subject).empty()) {
+    if (text_at(claims, {subject}).empty()) {
         return fail(
             Errc::invalid_argument,
             fmt::format("the JAAS entry for OAUTHBEARER needs unsecuredLoginStringClaim_{}, "

@@ -8,6 +8,7 @@
 #include "lib/base/backoff.h"
 #include "lib/base/base64.h"
 #include "lib/base/java_values.h"
+#include "lib/base/json_path.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/runtime/worker_threads.h"
@@ -132,7 +133,7 @@ class Provider {
         const bool is_refusal = response.status / 100 == 4 && response.status != 429;
         return fail(is_refusal ? Errc::invalid_argument : Errc::connection_lost,
                     fmt::format("HTTP status {}{}", response.status,
-                                details ? " " + shown(text_member(*details, "error")) : ""));
+                                details ? " " + shown(text_at(*details, {"error"})) : ""));
     }
 
     runtime::Loop& x_loop;
@@ -210,7 +211,7 @@ class OidcLogin final : public Login {
         std::string token(java::trim(TRY(std::move(answer))));
         if (!x_provider.is_file()) {
             const auto object = parse_json_object(token);
-            token = object ? text_member(*object, "access_token") : "";
+            token = object ? text_at(*object, {"access_token"}) : "";
         }
         const JwtEnvelope envelope = TRY(JwtEnvelope::parse(token));
         const std::optional<WallTime> expiry = TRY(Jwt::open(envelope)).time("exp");

@@ -57,10 +57,9 @@ std::optional<RegistryAddress> read_address(std::string_view url) {
     }
     url = url.substr(0, url.find_last_not_of('/') + 1);
     const std::string host(url.substr(0, url.find('/')));
-    const bool has_port = host.contains(':') && !host.ends_with(']');
     if (host.empty() || host.starts_with(':') ||
         url.find_first_of("?# \t") != std::string_view::npos || !runtime::is_header_value(url) ||
-        !runtime::Endpoint::parse(has_port ? host : host + ":80")) {
+        !runtime::ServerUrl::parse("http://" + host)) {
         return std::nullopt;
     }
     return RegistryAddress{.origin = scheme + "://" + host,
