@@ -58,6 +58,11 @@ void keep_records(ProducedBatch& batch) {
     }
 }
 
+// Its checkpoints may wait for room without an end, so the append is refused instead of queued.
+bool is_stuck_on_full_disk(const log::PartitionLog& log) {
+    return !log.durability().is_settled() && log.gate().space()->level() >= log::SpaceLevel::full;
+}
+
 }  // namespace
 
 bool ProduceQueue::can_append_now(const ProducedBatch& batch) const {
@@ -160,7 +165,8 @@ bool ProduceQueue::find_room(Request& request) {
     }
     for (; !x_failure && request.with_room < request.batches.size(); ++request.with_room) {
         ProducedBatch& batch = request.batches[request.with_room];
-        if (!find_partition(request, batch) || !batch.partition->log().gate().is_backlogged()) {
+        if (!find_partition(request, batch) || !batch.partition->log().gate().is_backlogged() ||
+            is_stuck_on_full_disk(batch.partition->log())) {
             continue;
         }
         if (x_services.loop.now() < request.deadline) {
