@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/quota/entity.h"
+#include "lib/base/json_path.h"
 #include "lib/kafka/acl.h"
 #include "lib/sasl/jwt.h"
 
@@ -12,12 +13,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr int kVersion = 3;
-
-const Json& member(const Json& object, const char* name) {
-    static const Json kAbsent;
-    const auto found = object.find(name);
-    return found == object.end() ? kAbsent : *found;
-}
 
 Result<kafka::Principal> principal_of(const Json& value) {
     const auto principal = value.is_string()
@@ -30,10 +25,10 @@ Result<kafka::Principal> principal_of(const Json& value) {
 }
 
 Result<std::int64_t> number_of(const Json& object, const char* name) {
-    if (!member(object, name).is_number_integer()) {
+    if (!value_at(object, {name}).is_number_integer()) {
         return fail(Errc::malformed, std::string(name) + " is no number");
     }
-    return member(object, name).get<std::int64_t>();
+    return value_at(object, {name}).get<std::int64_t>();
 }
 
 }  // namespace
@@ -61,13 +56,14 @@ Result<api::DelegationToken> decode_token(BytesView data) {
     }
     const std::int64_t version = TRY(number_of(*node, "version"));
     api::DelegationToken token;
-    token.id = sasl::text_member(*node, "tokenId");
+    token.id = text_at(*node, {"tokenId"});
     if (version < 1 || version > kVersion || token.id.empty()) {
         return fail(Errc::malformed, "its version is unknown, or it has no tokenId");
     }
-    token.owner = TRY(principal_of(member(*node, "owner")));
-    token.requester = TRY(principal_of(member(*node, version < 3 ? "owner" : "tokenRequester")));
-    for (const Json& renewer : member(*node, "renewers")) {
+    token.owner = TRY(principal_of(value_at(*node, {"owner"})));
+    token.requester =
+        TRY(principal_of(value_at(*node, {version < 3 ? "owner" : "tokenRequester"})));
+    for (const Json& renewer : value_at(*node, {"renewers"})) {
         token.renewers.push_back(TRY(principal_of(renewer)));
     }
     token.issued = {TRY(number_of(*node, "issueTimestamp"))};

@@ -14,6 +14,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 #include "lib/base/text.h"
 #include "lib/sasl/text.h"
 
@@ -52,7 +53,7 @@ BIGNUM* number_of(std::string_view bytes) {
 
 // Some providers write keys in the standard alphabet.
 std::string bytes_member(const Json& key, const std::string& name) {
-    const std::string text = text_member(key, name);
+    const std::string text = text_at(key, {name});
     return from_base64_url(text).value_or(from_base64(text).value_or(""));
 }
 
@@ -69,8 +70,8 @@ PublicKey build_key(const char* type, OSSL_PARAM_BLD* builder) {
 
 // Null for a key that cannot be used.
 PublicKey public_key_of(const Json& key) {
-    const std::string type = text_member(key, "kty");
-    const std::string curve = text_member(key, "crv");
+    const std::string type = text_at(key, {"kty"});
+    const std::string curve = text_at(key, {"crv"});
     const std::shared_ptr<OSSL_PARAM_BLD> builder(OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free);
     if (type == "RSA") {
         const std::shared_ptr<BIGNUM> n(number_of(bytes_member(key, "n")), BN_free);
@@ -132,11 +133,6 @@ std::shared_ptr<const Json> parse_json_object(std::string_view text) {
     return value->is_object() ? value : nullptr;
 }
 
-std::string text_member(const Json& object, const std::string& name) {
-    const auto member = object.find(name);
-    return member != object.end() && member->is_string() ? member->get<std::string>() : "";
-}
-
 Result<JwtEnvelope> JwtEnvelope::parse(std::string_view compact) {
     if (compact.size() > kTokenBytesMax) {
         return fail(Errc::too_large, fmt::format("the token has {} bytes; at most {} are allowed",
@@ -152,8 +148,8 @@ Result<JwtEnvelope> JwtEnvelope::parse(std::string_view compact) {
     if (!header || !signature || header->contains("crit")) {
         return fail(Errc::malformed, "the token is no JWT: a part of it cannot be read");
     }
-    token.algorithm = text_member(*header, "alg");
-    token.key_id = text_member(*header, "kid");
+    token.algorithm = text_at(*header, {"alg"});
+    token.key_id = text_at(*header, {"kid"});
     token.signed_text = compact.substr(0, compact.rfind('.'));
     token.signature = std::move(*signature);
     return token;
@@ -175,7 +171,7 @@ bool Jwt::has(const std::string& claim) const {
 }
 
 std::string Jwt::text(const std::string& claim) const {
-    return text_member(*x_claims, claim);
+    return text_at(*x_claims, {claim});
 }
 
 std::vector<std::string> Jwt::texts(const std::string& claim) const {
@@ -214,12 +210,12 @@ Result<KeySet> KeySet::parse(std::string_view document) {
     }
     KeySet set;
     for (const Json& entry : object->at("keys")) {
-        const std::string type = text_member(entry, "kty");
-        const std::string use = text_member(entry, "use");
+        const std::string type = text_at(entry, {"kty"});
+        const std::string use = text_at(entry, {"use"});
         if (PublicKey key = public_key_of(entry); key && (use.empty() || use == "sig")) {
             set.x_keys.push_back(std::make_shared<const Key>(
-                Key{text_member(entry, "kid"), type == "EC" ? text_member(entry, "crv") : type,
-                    text_member(entry, "alg"), std::move(key)}));
+                Key{text_at(entry, {"kid"}), type == "EC" ? text_at(entry, {"crv"}) : type,
+                    text_at(entry, {"alg"}), std::move(key)}));
         }
     }
     ERR_clear_error();

@@ -61,7 +61,5 @@ class KeySet {
 
 // The JSON object in the text; null if read_json refuses the text or finds another value.
 std::shared_ptr<const nlohmann::json> parse_json_object(std::string_view text);
-// A member that is a string; empty if the object has no such member.
-std::string text_member(const nlohmann::json& object, const std::string& name);
 
 }  // namespace millrace::sasl

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 
 namespace millrace::broker::mirror {
 namespace {
@@ -19,12 +20,6 @@ constexpr std::int64_t kFloorMax = INT32_MAX - 1'000'000;
 constexpr std::int64_t kNumberMax = INT64_MAX - 1;
 constexpr std::array<std::string_view, 6> kPhaseNames{"mirroring", "rewinding", "draining",
                                                       "stopping",  "sealing",   "promoted"};
-
-const json& member(const json& object, const char* name) {
-    static const json missing;
-    const auto found = object.find(name);
-    return found == object.end() ? missing : *found;
-}
 
 Result<std::int64_t> number_of(const json& value, std::string_view name, std::int64_t least,
                                std::int64_t most) {
@@ -43,7 +38,7 @@ using Row = std::vector<std::int64_t>;
 Result<std::map<std::int32_t, Row>> rows_of(const json& record, const char* name,
                                             std::size_t size_min) {
     std::map<std::int32_t, Row> rows;
-    for (const json& list : member(record, name)) {
+    for (const json& list : value_at(record, {name})) {
         if (!list.is_array() || list.size() <= size_min) {
             return fail(Errc::malformed, fmt::format("an entry of {} is too short", name));
         }
@@ -152,10 +147,10 @@ std::string encode(const MirrorRecord& record) {
 Result<MirrorRecord> decode_mirror(std::string_view text) {
     const json stored = TRY(read_json(text));
     const auto number = [&](const char* name, std::int64_t least, std::int64_t most) {
-        return number_of(member(stored, name), name, least, most);
+        return number_of(value_at(stored, {name}), name, least, most);
     };
     const auto word = [&](const char* name) {
-        const json& value = member(stored, name);
+        const json& value = value_at(stored, {name});
         return value.is_string() ? value.get<std::string>() : std::string();
     };
     if (const std::int64_t version = TRY(number("version", 1, kNumberMax));
@@ -173,11 +168,11 @@ Result<MirrorRecord> decode_mirror(std::string_view text) {
     record.phase = static_cast<Phase>(phase - kPhaseNames.begin());
     record.epoch_floor = to_epoch(TRY(number("epoch_floor", 0, kFloorMax)));
     record.resumes = TRY(number("resumes", 0, kNumberMax));
-    record.accepts_gaps = member(stored, "accepts_gaps") == true;
+    record.accepts_gaps = value_at(stored, {"accepts_gaps"}) == true;
     record.behind_since = TRY(number("behind_since", -1, kNumberMax));
-    record.is_rewound = member(stored, "is_rewound") == true;
-    record.has_begun = member(stored, "has_begun") == true;
-    record.is_failover = member(stored, "is_failover") == true;
+    record.is_rewound = value_at(stored, {"is_rewound"}) == true;
+    record.has_begun = value_at(stored, {"has_begun"}) == true;
+    record.is_failover = value_at(stored, {"is_failover"}) == true;
     record.aborted_count = static_cast<std::int32_t>(TRY(number("aborted_count", 0, INT32_MAX)));
     record.promoted_at = TRY(number("promoted_at", -1, kNumberMax));
     TRY(read_partitions(stored, record));

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/json.h"
+#include "lib/base/json_path.h"
 
 namespace millrace::broker::bucket {
 namespace {
@@ -15,10 +16,7 @@ class HeadFields {
     explicit HeadFields(const nlohmann::json& object) : x_object(object) {}
 
     bool ok() const { return x_is_ok; }
-    const nlohmann::json& at(const char* name) const {
-        static const nlohmann::json kAbsent;
-        return x_object.contains(name) ? x_object[name] : kAbsent;
-    }
+    const nlohmann::json& at(const char* name) const { return value_at(x_object, {name}); }
     std::int64_t number(const nlohmann::json& value, std::int64_t least, std::int64_t most) {
         const std::int64_t read = value.is_number_integer() ? value.get<std::int64_t>() : least - 1;
         x_is_ok &= read >= least && read <= most;
