@@ -291,6 +291,7 @@ Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
         log.segments().put(Segment::adopt(*log.queue(), base_offset, files));
     }
     census = TRY(adopt_missing_segments(log, hints, content));
+    hints.is_untouched &= !census.missing_tail;  // a copy of a directory can have its old time
     log.producers().set_snapshots(content.snapshots);
     if (content.has_tier_mark) {
         hints.log_start_offset =

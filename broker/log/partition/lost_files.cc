@@ -198,6 +198,9 @@ void judge_gaps(PartitionLog& log) {
 }
 
 Status update_segment_list(LogParts& log, const SegmentCensus& census) {
+    if (!census.missing.empty()) {
+        return write_list(log, true);  // the other evidence does not outlive a crash
+    }
     const bool needs_list =
         census.has_list_file || log.tier().is_marked() || log.segments().all().size() > 1;
     return needs_list && census.list != list_of(log) ? save_segment_list(log) : Status{};

@@ -334,6 +334,17 @@ TEST_CASE("A torn list does not hide the segments before one that is known to be
     REQUIRE(own.damaged() == Bases{0, 10});
 }
 
+TEST_CASE("The last snapshot does not hide a missing tail in a directory with its old time") {
+    Replica own;
+    own.end(true);
+    own.remove_segment(30);
+    own.loop.advance(1s);
+    own.files.put(runtime::join_path("/logs", kCleanShutdownFile), {});
+    own.start();
+    REQUIRE(own.log().log_end_offset() == 30);
+    REQUIRE(own.log().is_suspect());
+}
+
 TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
     const bool truncates = GENERATE(false, true);
     const bool loses_power = GENERATE(false, true);
