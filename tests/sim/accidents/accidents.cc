@@ -411,6 +411,11 @@ std::string ClusterAccidents::spoil(const std::string& path) {
 // The broker often has to start on the full disk.
 std::string ClusterAccidents::fill_disk() {
     std::string machine = any(x_brokers);
+    // A new broker that cannot store its identity exits.
+    if (!x_world.disk(machine).find("/data/kafka/meta.properties") &&
+        !x_world.disk(machine).find("/data/disk2/kafka/meta.properties")) {
+        return {};
+    }
     x_world.fill_disk(machine, x_random.below(any(std::array{1UL, 3'000UL, 600'000UL})));
     x_world.disk(machine).set_entries_need_room(x_random.chance(0.5));
     later(500, 13'000, [this, machine] { x_world.fill_disk(machine, {}); });
