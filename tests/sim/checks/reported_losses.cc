@@ -49,7 +49,10 @@ void ReportedLosses::look(const std::string& machine, broker::server::Node& node
         const broker::log::PartitionLog& log = partition->log();
         const kafka::TopicPartition& id = partition->id();
         const auto topic_id = log.topic_id();
-        if (!topic_id || log.failed() || kafka::is_internal_topic(id.topic)) {
+        // A log that is being restored has no records of clients yet.
+        if (!topic_id || log.failed() ||
+            log.config().mirror == broker::log::MirrorRole::restoring ||
+            kafka::is_internal_topic(id.topic)) {
             known.replicas.erase(id);
             continue;
         }
