@@ -156,10 +156,9 @@ class BrokerLinks final : public LinkService {
                (x_control == nullptr || !x_control->is_deposed());
     }
 
-    // It may run inside a job of the links, so it resigns in a later turn.
+    // It may run inside a job of the links, so it leaves resigning to controller_changed.
     Result<LinkControl*> control() {
         if (!can_manage()) {
-            controller_changed();
             return fail(Errc::shutting_down, "this broker is not the controller");
         }
         TRY(Status(x_store.status()));

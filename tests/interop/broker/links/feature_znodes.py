@@ -3,8 +3,10 @@
 
 Usage: feature_znodes.py BIN [PART...]
 """
+import pathlib
 import re
 import sys
+import time
 
 from kazoo.client import KazooClient
 
@@ -25,11 +27,11 @@ def znodes_of(rig, site):
     return tree
 
 
-def running_link(rig):
+def running_link(rig, count=1):
     source = rig.new_site().start()
     place = source.create("orders")
     source.write(place, "one", "two")
-    link = rig.new_link(source=source, target=rig.on_directory()[0])
+    link = rig.new_link(source=source, target=rig.on_directory(count)[0])
     link.create("orders")
     link.await_copy(place)
     return link, place
@@ -47,6 +49,17 @@ def deposed_controller(rig):
     tree.delete("/controller")
     link.run("pause")
     rig.checks.equal("the next controller pauses the link", link.describe()["state"], "paused")
+
+
+def idle_brokers(rig):
+    """A broker that spins is always running or waiting for a processor, however busy the machine is."""
+    link, _ = running_link(rig, 2)
+    for broker in link.target.brokers:
+        states = []
+        for _ in range(50):
+            states.append(pathlib.Path(f"/proc/{broker.process.pid}/stat").read_text().rpartition(") ")[2][0])
+            time.sleep(0.02)
+        rig.checks.check("a broker with an idle link sleeps, whether or not it is the controller", "S" in states, states)
 
 
 def damaged_record(rig):
@@ -98,5 +111,7 @@ def bucket_events(rig):
     rig.passed("the log tells of the restore and of the expiry")
 
 
+PARTS = [deposed_controller, idle_brokers, damaged_record, link_events, bucket_events]
+
 if __name__ == "__main__":
-    sys.exit(run_parts("feature_znodes", [deposed_controller, damaged_record, link_events, bucket_events], sys.argv[1], sys.argv[2:]))
+    sys.exit(run_parts("feature_znodes", PARTS, sys.argv[1], sys.argv[2:]))
