@@ -163,8 +163,8 @@ TEST_CASE("Sealed bytes hide their text, and open only unchanged and with their 
     REQUIRE(!sasl::unseal(key, sealed));
 }
 
-Job<> wait_for(std::vector<std::function<void(Status)>>& waiting) {
-    co_return co_await Future<>([&](const auto& done) { waiting.emplace_back(done); });
+jobs::Job<> wait_for(std::vector<std::function<void(Status)>>& waiting) {
+    co_return co_await jobs::Future<>([&](const auto& done) { waiting.emplace_back(done); });
 }
 
 TEST_CASE("Parallel steps keep to their width, and an error waits for those that have begun") {
