@@ -5,7 +5,7 @@
 #include "lib/base/json_path.h"
 #include "lib/base/json_writer.h"
 
-namespace millrace::json_helpers_test {
+namespace millrace::json_members_test {
 
 TEST_CASE("Members are written in the order of the calls") {
     const std::vector<std::string> words{"1", "2"};
@@ -39,4 +39,4 @@ TEST_CASE("A word of a later release names the unknown value of an enum") {
     REQUIRE(enum_named<Door>(kNames, "ajar") == Door::unknown);
 }
 
-}  // namespace millrace::json_helpers_test
+}  // namespace millrace::json_members_test
