@@ -25,25 +25,30 @@ def refusals(rig):
         rig.checks.check(what, done.returncode == status and text in done.stdout.lower(), f"{done.returncode}: {done.stdout}")
 
     no_offset = {"OffsetFetch": each_partition(lambda row: row.update(error_code=TOPIC_DENIED, committed_offset=-1))}
-    expect("a refused offset is reported", no_offset, "kafka-consumer-groups.sh --describe --group audit", 0, "the offset of orders-0 is left out")
+    expect("a refused offset is reported", no_offset,
+           "kafka-consumer-groups.sh --describe --group audit", 0, "the offset of orders-0 is left out")
     expect("a refused offset ends a reset", no_offset,
            "kafka-consumer-groups.sh --reset-offsets --group audit --topic orders --to-current --execute", 1, "orders-0: ")
     rig.checks.check("that reset commits nothing", not proxy.versions("OffsetCommit"))
 
     no_configs = {"DescribeConfigs": lambda response: response["results"][0].update(error_code=TOPIC_DENIED, configs=[])}
-    expect("refused configs are reported", no_configs, "kafka-topics.sh --describe --topic orders", 0, "the configs of orders are left out")
+    expect("refused configs are reported", no_configs,
+           "kafka-topics.sh --describe --topic orders", 0, "the configs of orders are left out")
 
     no_election = {"ElectLeaders": lambda response: response.update(error_code=INVALID_REQUEST, replica_election_results=[])}
-    expect("a refused election fails", no_election, "kafka-leader-election.sh --election-type preferred --all-topic-partitions", 1, "request")
+    expect("a refused election fails", no_election,
+           "kafka-leader-election.sh --election-type preferred --all-topic-partitions", 1, "request")
 
     plan = rig.folder / "plan.json"
-    plan.write_text(json.dumps(dict(version=1, partitions=[dict(topic="orders", partition=0, replicas=[site.brokers[0].id], log_dirs=["/data"])])))
+    plan.write_text(json.dumps(dict(version=1, partitions=[
+        dict(topic="orders", partition=0, replicas=[site.brokers[0].id], log_dirs=["/data"])])))
     no_directories = {"DescribeLogDirs": lambda response: response.update(error_code=CLUSTER_DENIED, results=[])}
     expect("refused log directories are not called offline", no_directories,
            f"kafka-reassign-partitions.sh --verify --reassignment-json-file {plan}", 1, "authoriz")
 
     no_result = {"IncrementalAlterConfigs": lambda response: response.update(responses=[])}
-    expect("a change without a result is no success", no_result, "kafka-configs.sh --alter --topic orders --add-config retention.ms=-1", 1, "no result")
+    expect("a change without a result is no success", no_result,
+           "kafka-configs.sh --alter --topic orders --add-config retention.ms=-1", 1, "no result")
 
 
 if __name__ == "__main__":
