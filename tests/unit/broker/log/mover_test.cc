@@ -70,6 +70,13 @@ struct TwoDisks : World {
         REQUIRE(b->find_future(kId)->log_end_offset() > 10);
         REQUIRE(b->find_future(kId)->log_end_offset() < 30);
     }
+    // The first rename is queued, and has not run yet.
+    void reach_renames() {
+        disk.hold(a->threads().writes);
+        run(500ms);
+        REQUIRE(a->is_changing(kId));
+        disk.release(a->threads().writes);
+    }
     auto contents() {
         return std::tuple(log().log_start_offset(), log().log_end_offset(),
                           to_hex(read_all(*this, log(), log().log_start_offset())));
@@ -250,10 +257,7 @@ TEST_CASE("A truncation that is ordered during the renames of a move applies to 
     TwoDisks world;
     world.mover->set_rate(std::nullopt);
     REQUIRE(world.mover->move(kId, *world.b));
-    while (!world.a->is_changing(kId)) {
-        world.settle();
-        world.loop.advance(1ms);
-    }
+    world.reach_renames();
     REQUIRE(world.mover->cancel(kId).error().code == Errc::busy);
     world.log().truncate_to(6, [](const Status& cut) { REQUIRE(cut); });
     world.run(100ms);
@@ -266,10 +270,7 @@ TEST_CASE(
     PartitionLog& other = **world.b->create(partition_of("other"), std::nullopt);
     world.mover->set_rate(std::nullopt);
     REQUIRE(world.mover->move(kId, *world.b));
-    while (!world.a->is_changing(kId)) {
-        world.settle();
-        world.loop.advance(1ms);
-    }
+    world.reach_renames();
     world.disk.hold(world.b->threads().writes);
     world.settle();
     other.take_offline({Errc::disk_full, "full"});
