@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 ---
 # The operator stores its key here at its first start. Ensembles authenticate it by that key, so the Secret outlives the release.
 apiVersion: v1
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -5312,7 +5312,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 rules:
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers, kafkaschemas, clusterlinks]
@@ -5385,7 +5385,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 rules:
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
@@ -5411,7 +5411,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 rules:
 - apiGroups: [""]
   resources: [nodes]
@@ -5430,7 +5430,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5447,7 +5447,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5463,7 +5463,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5482,7 +5482,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5501,7 +5501,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5522,7 +5522,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -5549,7 +5549,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5570,7 +5570,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   selector:
     app.kubernetes.io/name: millrace-operator
@@ -5590,7 +5590,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   replicas: 1
   selector:
@@ -5604,7 +5604,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
-        app.kubernetes.io/version: 0.3.0
+        app.kubernetes.io/version: 0.4.0
     spec:
       serviceAccountName: millrace
       securityContext:
@@ -5616,7 +5616,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: operator
-        image: ghcr.io/millrace/millrace:0.3.0
+        image: ghcr.io/millrace/millrace:0.4.0
         imagePullPolicy: IfNotPresent
         command: [millrace-operator]
         resources:
@@ -5636,7 +5636,7 @@ spec:
         - --lease=millrace-operator
         env:
         - name: MILLRACE_IMAGE
-          value: ghcr.io/millrace/millrace:0.3.0
+          value: ghcr.io/millrace/millrace:0.4.0
         - name: POD_NAME
           valueFrom:
             fieldRef:
