@@ -291,6 +291,8 @@ TEST_CASE("a missing first segment is damage unless retention has removed it") {
     REQUIRE(disk.shown.contains(disk.path(0) + ": the segment is missing"));
     REQUIRE(disk.files.remove(disk.path(0, ".index")));
     REQUIRE(disk.files.remove(disk.path(0, ".timeindex")));
+    REQUIRE(disk.damages() == 1);  // the small files are gone too, which retention never does
+    disk.write("/d/t-0/leader-epoch-checkpoint", "0\n0\n");
     REQUIRE(disk.damages() == 0);
 }
 
