@@ -315,6 +315,35 @@ LeaveResponse leave_as_classic(ConsumerGroup& group, const LeaveRequest& request
     return response;
 }
 
+std::string explain_silent_leave(const LeaveRequest& request, const Membership& members,
+                                 const Offsets& offsets, WallTime now) {
+    const bool is_silent = request.members.size() == 1 && request.members[0].reason.empty();
+    const Member* member =
+        is_silent ? members.roster().find(request.members[0].member_id) : nullptr;
+    if (member == nullptr || !members.is_consumer_group()) {
+        return {};
+    }
+    std::int64_t last_commit = -1;
+    if (const auto held = decode_embedded<kafka::ConsumerProtocolAssignment>(member->assignment)) {
+        for (const auto& [topic, numbers] : held->assigned_partitions) {
+            TopicPartition at{topic, kafka::PartitionId(0)};
+            for (const std::int32_t number : numbers) {
+                at.partition = kafka::PartitionId(number);
+                if (const auto found = offsets.committed().find(at);
+                    found != offsets.committed().end()) {
+                    last_commit = std::max(last_commit, found->second.value.commit_timestamp);
+                }
+            }
+        }
+    }
+    return fmt::format(
+        "the client gives no reason: it has closed, or exceeded its max.poll.interval.ms of {}{}",
+        member->rebalance_timeout / 1ms,
+        last_commit < 0 ? ""
+                        : fmt::format("; the last commit for its partitions was {} ms ago",
+                                      now.millis - last_commit));
+}
+
 GroupError import_classic_members(const Membership& from, ConsumerGroup& group, Step& step) {
     const GroupConfigs& configs = step.cluster.configs();
     std::string_view obstacle;

@@ -6,6 +6,7 @@
 #include "broker/group/consumer_checks.h"
 #include "broker/group/consumer_group.h"
 #include "broker/group/membership.h"
+#include "broker/group/offsets.h"
 
 namespace millrace::broker::group {
 
@@ -29,5 +30,10 @@ GroupError import_classic_members(const Membership& from, ConsumerGroup& group, 
 bool has_only_classic_members(const ConsumerGroup& group);
 // The members for a classic group. has_only_classic_members must hold.
 Roster export_classic_members(const ConsumerGroup& group, const ClusterView& cluster);
+
+// librdkafka leaves without a reason, whether it closes or has been too slow. Returns the facts that
+// tell the two apart, or nothing for any other request.
+std::string explain_silent_leave(const LeaveRequest& request, const Membership& members,
+                                 const Offsets& offsets, WallTime now);
 
 }  // namespace millrace::broker::group

@@ -112,7 +112,14 @@ ErrorCode Group::heartbeat(const HeartbeatRequest& request, Step& step) {
 
 LeaveResponse Group::leave(const LeaveRequest& request, Step& step) {
     if (x_classic) {
-        return x_classic->leave(request, step);
+        std::string detail = explain_silent_leave(request, *x_classic, offsets(), step.at.wall);
+        const std::size_t first = step.events.size();
+        LeaveResponse left = x_classic->leave(request, step);
+        report_members(id(), step);
+        if (first < step.events.size() && step.events[first].detail.empty()) {
+            step.events[first].detail = std::move(detail);
+        }
+        return left;
     }
     if (consumer() == nullptr) {
         return {.members = std::vector(request.members.size(), ErrorCode::unknown_member_id)};

@@ -160,7 +160,11 @@ std::optional<events::Event> reset_by(const CommitRequest& request, const Offset
     const auto before = committed.find(commit.at);
     const std::int64_t from = before == committed.end() ? -1 : before->second.value.offset;
     const bool had_members = group.classic() == nullptr || group.classic()->protocol_type();
-    const bool is_ordered = request.is_from_tool || (had_members && !group.has_outside_commits);
+    const bool follows_members =
+        !group.has_outside_commits ||
+        (from >= 0 && group.classic() != nullptr &&
+         before->second.value.commit_timestamp < group.classic()->state_timestamp());
+    const bool is_ordered = request.is_from_tool || (had_members && follows_members);
     if (commit.offset == from || (commit.offset > from && !is_ordered)) {
         return std::nullopt;
     }

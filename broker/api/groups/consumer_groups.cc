@@ -119,7 +119,10 @@ void handle_consumer_group_heartbeat(Services& services,
                                      ? check_heartbeat_rights(Access(services, call), request)
                                      : ErrorCode::unsupported_version;
         denied != ErrorCode::none) {
-        report_refusal(services.events, call, events::of_group(request.group_id), denied,
+        const bool may_read =
+            Access(services, call).has(AclOperation::read, ResourceType::group, request.group_id);
+        report_refusal(services.events, call,
+                       may_read ? events::of_group(request.group_id) : events::of_cluster(), denied,
                        needs_level(kafka::Feature::group));
         call.respond({.error_code = wire_code(denied)});
         return;

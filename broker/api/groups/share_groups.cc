@@ -86,7 +86,9 @@ void handle_share_group_heartbeat(Services& services, kafka::ShareGroupHeartbeat
     if (auto refused = check_share_heartbeat(services, Access(services, call), request);
         refused.error_code != 0) {
         const ErrorCode error = kafka::error_from_wire(refused.error_code);
-        report_refusal(services.events, call, subject, error,
+        const bool may_read =
+            Access(services, call).has(AclOperation::read, ResourceType::group, subject.name);
+        report_refusal(services.events, call, may_read ? subject : events::of_cluster(), error,
                        error == ErrorCode::unsupported_version
                            ? needs_level(kafka::Feature::share)
                            : refused.error_message.value_or(""));

@@ -283,14 +283,20 @@ void conclude_deletion(kafka::DeleteShareGroupOffsetsResponse& response,
 }
 
 void report_share_change(const Services& services, const std::string& group_id,
-                         const ShareStateChange& change, const events::Asker& by) {
+                         const ShareStateChange& change, ErrorCode error, const events::Asker& by) {
     for (const ShareStateChange::Partition& item : change.partitions) {
         const std::string* topic = services.metadata.topic_name(item.topic_id);
         if (topic != nullptr && item.error == ErrorCode::none) {
             const kafka::TopicPartition at{*topic, kafka::PartitionId(item.partition)};
-            services.events.emit(change.kind == ShareStateChange::Kind::alter
-                                     ? group::offset_reset(group_id, at, -1, item.start_offset, by)
-                                     : group::offset_deleted(group_id, at, {.by = by}));
+            events::Event event = change.kind == ShareStateChange::Kind::alter
+                                      ? group::offset_reset(group_id, at, -1, item.start_offset, by)
+                                      : group::offset_deleted(group_id, at, {.by = by});
+            // The group's write can fail before or after that of the partition.
+            if (error != ErrorCode::none) {
+                event.what =
+                    fmt::format("after {}, it is unknown whether {}", name_of(error), event.what);
+            }
+            services.events.emit(std::move(event));
         }
     }
 }
@@ -304,7 +310,7 @@ void administer_share_group(Services& services, ShareService::Administration tas
     task.then = [&services, id = task.group_id, call = std::move(call),
                  response = std::move(response), conclude](const group::StoredResponse& stored,
                                                            const ShareStateChange& change) mutable {
-        report_share_change(services, id, change, call.asker());
+        report_share_change(services, id, change, stored.error, call.asker());
         if (stored.error == ErrorCode::none) {
             conclude(response, change);
         } else {

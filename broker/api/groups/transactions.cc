@@ -178,12 +178,12 @@ void end_and_bump(Services& services, const txn::EndRequest& request,
 
 using MarkerResponse = Gathered<kafka::WriteTxnMarkersRequest>;
 
-// kafka-transactions.sh aborts with the same request as a coordinator, whose client id names markers.
+// kafka-transactions.sh aborts with the same request as a coordinator, but with another client id.
 void report_forced_abort(events::Sink sink, const Call<kafka::WriteTxnMarkersRequest>& call,
                          const txn::Marker& marker, const kafka::TopicPartition& at) {
     constexpr events::Kind kForced{"transaction_aborted", "txn", LogLevel::info,
                                    events::Weight::audit};
-    if (!marker.commit && !call.client_id().contains("marker")) {
+    if (!marker.commit && !call.client_id().ends_with("-txn-marker-sender")) {
         sink.emit({.kind = kForced,
                    .subject = events::of_partition(at),
                    .what = "a transaction is aborted by force",

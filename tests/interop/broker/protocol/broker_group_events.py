@@ -58,6 +58,26 @@ def rebalances(rig):
     rig.checks.equal("loads are not logged", story.lines("records of __consumer_offsets"), [])
 
 
+def silent_leave(rig):
+    """librdkafka sends no reason."""
+    story = Story(rig)
+    story.site.commit("billing", story.place, 1)
+    subprocess.run(["kcat", "-b", story.site.addresses, "-G", "billing", "-c", "1", "-X", "max.poll.interval.ms=70000", "orders"],
+                   check=True, timeout=60, capture_output=True)
+    story.logs("has left", "max.poll.interval.ms of 70000", "the last commit for its partitions was")
+
+
+def resets_by_an_application(rig):
+    story = Story(rig)
+    places = story.place, story.site.create("payments")
+    for place in places:
+        story.site.commit("billing", place, 0)
+    story.logs(story.join(500), "session timeout")
+    for place in places:
+        story.site.commit("billing", place, 4)
+        story.logs(place, "reset", "from 0 to 4", ASKER)
+
+
 def offsets(rig):
     story = Story(rig)
     for offset in 1, 2:
@@ -101,7 +121,8 @@ def transactions(rig):
     story.call(first.coordinator, "EndTxn", 3, **first.identity, committed=True, expect={90})
     story.logs("teller", "PRODUCER_FENCED", ASKER)
     second.send(story.place, ["b"])
-    story.tool("transactions", "abort --topic orders --partition 0 --start-offset 7")
+    (rig.folder / "client").write_text("client.id=bookmarker\n")
+    story.tool("transactions", f"--command-config {rig.folder}/client abort --topic orders --partition 0 --start-offset 7")
     story.logs("orders-0", "aborted by force", ASKER)
 
 
@@ -129,6 +150,7 @@ def refusals(rig):
     rig.checks.check("500 refusals take few lines", len(story.lines("MESSAGE_TOO_LARGE")) < 50)
 
 
+PARTS = [rebalances, silent_leave, resets_by_an_application, offsets, missed_deletion, transactions, queues, refusals]
+
 if __name__ == "__main__":
-    sys.exit(run_parts("broker_group_events", [rebalances, offsets, missed_deletion, transactions, queues, refusals], sys.argv[1],
-                       sys.argv[2:]))
+    sys.exit(run_parts("broker_group_events", PARTS, sys.argv[1], sys.argv[2:]))
