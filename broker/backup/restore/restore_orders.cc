@@ -210,7 +210,9 @@ events::Event restore_event(const kafka::RestoreOrder& order, const events::Aske
                        : is_running(order) ? "restore_progress"
                                            : "restore_ended";
     return {{kind, "backup", has_failed ? LogLevel::error : LogLevel::info, events::Weight::audit},
-            is_whole(order) ? events::of_cluster("all topics") : events::of_topic(order.new_name),
+            is_whole(order)
+                ? events::of_cluster("all topics")
+                : events::Subject{.scope = events::Scope::cluster, .topic = order.new_name},
             fmt::format("restore {} {} {}", order.id, has_failed ? "has" : "is",
                         is_new ? "ordered" : order.state),
             fmt::format("from {} of the cluster {}", cut_of(order).describe(), order.source),
@@ -251,6 +253,11 @@ Job<CommandResponse> order_restore(ControlContext& context, archive::Command com
         });
     if (!stored && stored.error().code == Errc::invalid_argument) {
         CO_TRY(co_await backup.unpin(pin));
+    }
+    if (server::was_lost(server::zk_code_of(stored))) {
+        events::Event event = restore_event(order, by);
+        event.what += ", but the coordinators have not confirmed that";
+        services.events.emit(std::move(event));
     }
     CO_TRY(stored);
     services.events.emit(restore_event(order, by));

@@ -298,7 +298,13 @@ OrderJob carry_out(const LinkContext& link, const kafka::AlterLinkRequest& reque
         co_return refuse_order("a topic cannot be copied anew while delete.topic.enable is false");
     }
     const events::Event event = event_of(request, by);
-    const bool has_changed = CO_TRY(co_await change_link(controls, request.name, plan));
+    const Result<bool> changed = co_await change_link(controls, request.name, plan);
+    if (!changed && server::was_lost(server::zk_code_of(Status(fail(changed.error()))))) {
+        events::Event unconfirmed = event;
+        unconfirmed.what += ", but the coordinators have not confirmed that";
+        controls.services.events.emit(std::move(unconfirmed));
+    }
+    const bool has_changed = CO_TRY(changed);
     if (has_changed && !plan.deletes_link) {
         controls.services.events.emit(event);
     }

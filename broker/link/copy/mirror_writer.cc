@@ -53,10 +53,14 @@ Job<> MirrorWriter::replace(Change change) {
         change.next->revision = std::max(change.next->revision, change.revision.value_or(0)) + 1;
     }
     mirror::MirrorRecord before;
+    bool is_answer_lost = false;
     const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
         controller::ConfigMap config = TRY(controller::decode_config(server::data_of(node)));
         std::optional<std::int64_t> revision;
         if (const auto stored = config.extract(std::string(settings::kMirrorSetting))) {
+            if (is_answer_lost && change.next && stored.mapped() == encode(*change.next)) {
+                return Znodes::Ops();
+            }
             before = TRY(mirror::decode_mirror(stored.mapped()));
             revision = before.revision;
         }
@@ -69,7 +73,10 @@ Job<> MirrorWriter::replace(Change change) {
         }
         return controller::config_ops({entity, std::move(config), node->stat.version});
     };
-    const Status written = co_await x_znodes.change(controller::paths::config(entity), edit);
+    const server::ChangeOptions options{.is_repeatable = true,
+                                        .on_lost_write = [&] { is_answer_lost = true; }};
+    const Status written =
+        co_await x_znodes.change(controller::paths::config(entity), edit, options);
     if (written && change.next) {
         emit_changes(x_services.events, change.topic, before, *change.next);
     } else if (!written && written.error().code != Errc::conflict) {

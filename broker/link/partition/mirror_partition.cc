@@ -128,6 +128,18 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
     changed();
 }
 
+// These stops are not stored, so the controller reports none of them.
+void MirrorPartition::set_source_stop(StopCause cause) {
+    constexpr events::Kind kSourceGone{"mirror_source_gone", "link", LogLevel::warning};
+    if (std::exchange(x_source_stop, cause) != cause && cause != StopCause::none) {
+        x_replicas.surroundings().events.emit(
+            {kSourceGone, events::of_partition(x_id),
+             fmt::format("its copy by the link {} has stopped", x_record->link), "",
+             cause == StopCause::topic_deleted ? "the source no longer has the topic"
+                                               : "the source has created the topic anew"});
+    }
+}
+
 Stop MirrorPartition::stop(const log::PartitionLog& log) const {
     if (const auto stored = x_record->stops.find(x_id.partition.value());
         stored != x_record->stops.end()) {

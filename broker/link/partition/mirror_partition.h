@@ -42,7 +42,7 @@ class MirrorPartition {
     Report report();
 
     // What the source's metadata says.
-    void set_source_stop(StopCause cause) { x_source_stop = cause; }
+    void set_source_stop(StopCause cause);
     // Returns whether a leader with this epoch may be asked.
     bool accepts_source_epoch(std::int32_t epoch);
     void set_problem(std::string problem) { x_problem = std::move(problem); }

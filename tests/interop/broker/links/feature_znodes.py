@@ -96,6 +96,12 @@ def link_events(rig):
     rig.passed("the log tells the life of the link")
 
 
+def deleted_source(rig):
+    link, place = running_link(rig)
+    link.source.delete("orders")
+    rig.passed(link.target.await_log(f"{place}: its copy .* has stopped, because the source no longer has the topic"))
+
+
 def bucket_events(rig):
     site, backups = backed_up(rig, Directory(rig.folder / "bucket"))
     place = site.create("orders", settings=TIERED)
@@ -111,7 +117,7 @@ def bucket_events(rig):
     rig.passed("the log tells of the restore and of the expiry")
 
 
-PARTS = [deposed_controller, idle_brokers, damaged_record, link_events, bucket_events]
+PARTS = [deposed_controller, idle_brokers, damaged_record, link_events, deleted_source, bucket_events]
 
 if __name__ == "__main__":
     sys.exit(run_parts("feature_znodes", PARTS, sys.argv[1], sys.argv[2:]))
