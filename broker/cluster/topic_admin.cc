@@ -206,6 +206,16 @@ TopicAdmin::TopicJob TopicAdmin::create_topic(Batch& batch, std::size_t at,
                                           outcome.partitions, outcome.replication_factor),
                               batch.options.automatic ? "it was needed and did not exist" : "",
                               batch.options.by});
+    std::string values;
+    for (const auto& [name, value] : spec.configs) {
+        values += fmt::format("{}{}={}", values.empty() ? "" : ", ", name, value);
+    }
+    if (!values.empty()) {
+        constexpr events::Kind kSettings{"topic_settings", "topics", LogLevel::info,
+                                         events::Weight::audit, true};
+        x_controller.sink().emit({kSettings, events::of_topic(spec.name),
+                                  "the new topic has settings", values, "", batch.options.by});
+    }
     x_controller.topic_created(spec.name);
     co_return Refusal();
 }

@@ -116,7 +116,13 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
         return std::nullopt;
     }
     if (decision.isr.front() != next.leader && !is_restored) {
-        context.emit(passed_over(at, next.leader, decision.isr.front()));
+        events::Event event = passed_over(at, next.leader, decision.isr.front());
+        if (std::ranges::count(partition.state->isr, decision.isr.front()) == 0) {
+            event.kind.weight = events::Weight::loss;
+            event.what +=
+                "; records that were committed after the new leader left the ISR are lost";
+        }
+        context.emit(std::move(event));
     }
     next.leader = decision.isr.front();
     next.isr = std::move(decision.isr);

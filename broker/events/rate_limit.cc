@@ -33,13 +33,13 @@ bool RateLimit::admit(const Kind& kind, const Subject& subject, bool needs_line)
 std::vector<Summary> RateLimit::end_period(WallTime now) {
     std::vector<Summary> summaries;
     for (const auto& [name, counts] : std::exchange(x_kinds, {})) {
-        Summary summary{.kind = counts.kind,
-                        .what = fmt::format("the rate limit has left out {} events", name),
-                        .time = now};
-        summary.kind.name = "events_left_out";
+        Summary summary{.kind = counts.kind, .time = now};
+        std::uint64_t total = 0;
         for (const auto& [subject, count] : counts.left_out) {
             summary.items.push_back({subject, fmt::format("{} of them", count)});
+            total += count;
         }
+        summary.what = fmt::format("the rate limit has left out {} {} events in all", total, name);
         if (!summary.items.empty()) {
             summaries.push_back(std::move(summary));
         }

@@ -100,8 +100,11 @@ std::vector<std::string> lines_of(const Summary& summary, bool is_short) {
     for (const Item& item : summary.items) {
         sorted.push_back(&item);
     }
-    std::ranges::sort(sorted, {},
-                      [](const Item* item) { return std::tie(item->detail, item->subject); });
+    // A group can occur several times in a summary, and its events must stay in their order.
+    if (sorted.front()->subject.scope != Scope::group) {
+        std::ranges::sort(sorted, {},
+                          [](const Item* item) { return std::tie(item->detail, item->subject); });
+    }
     Items rest = sorted;
     std::vector lines{sentence + take_list(rest, is_short ? kShortListBytes : kFullListBytes)};
     if (is_short && !rest.empty()) {

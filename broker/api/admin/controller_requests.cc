@@ -93,21 +93,26 @@ ErrorCode code_of(const Error& error) {
 // can tell the controller so, also after another restart (controller/log_comparison.h).
 bool stays_without_log(Services& services, const kafka::TopicPartition& id,
                        const LeaderAndIsrPartition& state) {
-    if (state.is_new || state.replicas.size() < 2 ||
-        std::ranges::count(state.isr, services.broker_id) == 0 || !services.replicas.lacks(id)) {
+    if (state.is_new || std::ranges::count(state.isr, services.broker_id) == 0 ||
+        !services.replicas.lacks(id)) {
         return false;
     }
     if (state.leader == services.broker_id) {
         // This broker may have missed the creation. Nothing is written before the first leader has a log; later nobody knows it here.
         if (state.leader_epoch > 0) {
-            log_warning("replica",
-                        "{}: this broker was made leader and begins with an empty log; if the "
-                        "partition had records, the replicas that have them log an error",
-                        id.to_string());
+            constexpr events::Kind kEmptyLeader{"leader_without_log", "replica", LogLevel::warning,
+                                                events::Weight::loss};
+            services.events.emit(
+                {kEmptyLeader, events::of_partition(id),
+                 "this broker was made leader and begins with an empty log",
+                 state.replicas.size() < 2
+                     ? "if the partition had records, they are lost"
+                     : "if the partition had records, the replicas that have them log an error",
+                 "no log directory has the partition"});
         }
         return false;
     }
-    if (services.metadata.is_alive(state.leader)) {
+    if (state.replicas.size() < 2 || services.metadata.is_alive(state.leader)) {
         return false;
     }
     log_warning("replica",

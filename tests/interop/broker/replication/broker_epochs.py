@@ -206,8 +206,8 @@ class Scene:
         coordinator.start()
         self.connect()
         brokers[0].start()
-        eventually(lambda: "restored-0 has no leader" in self.logs() or self.state("restored")["isr"] == [0], PROGRESS_SECONDS,
-                   what="a decision of the controller")
+        eventually(lambda: "restored-0: the partition has no leader:" in self.logs() or self.state("restored")["isr"] == [0],
+                   PROGRESS_SECONDS, what="a decision of the controller")
         self.checks.equal("the stale replica does not lead alone", self.state("restored")["leader"], -1)
         self.cluster.start()
         self.settle("restored", {0, 1, 2})

@@ -4,6 +4,7 @@
 Usage: broker_events.py BIN [PART...]
 """
 import re
+import shutil
 import sys
 
 from kazoo.client import KazooClient
@@ -47,11 +48,24 @@ def outage(rig):
     rig.checks.check("there is no line for each partition", sum("orders" in line for line in log_of(site).splitlines()) < 30, log_of(site))
 
 
+def wiped_disk(rig):
+    site = rig.new_site(count=2, settings=["default.replication.factor=1", "min.insync.replicas=1"]).start()
+    site.create("orders", 2)
+    for place in site.places("orders"):
+        site.write(place, "lost")
+    site.brokers[1].stop()
+    expect(rig, "is offline")
+    shutil.rmtree(site.brokers[1].data)
+    site.start()
+    expect(rig, "orders-[01]: .*begins with an empty log .*they are lost")
+
+
 def administration(rig):
     site = rig.new_site(settings=["log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "super.users=User:ANONYMOUS",
                                   "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"]).start()
     place = site.create("orders", settings={"retention.ms": "600000"})
     expect(rig, f"topic orders: the topic is created{BY_USER}")
+    expect(rig, "topic orders: the new topic has settings .retention.ms=600000")
     site.write(place, "a", "b", "c")
     site.trim(place, 1)
     expect(rig, rf"orders-0: records are deleted \(offsets 0 to 0\).*DeleteRecords{BY_USER}")
@@ -87,4 +101,4 @@ def administration(rig):
 
 
 if __name__ == "__main__":
-    sys.exit(run_parts("broker_events", [outage, administration], sys.argv[1], sys.argv[2:]))
+    sys.exit(run_parts("broker_events", [outage, wiped_disk, administration], sys.argv[1], sys.argv[2:]))

@@ -94,6 +94,7 @@ TEST_CASE_METHOD(World, "Noisy subjects are counted, and silence no other subjec
     REQUIRE(log.text().contains("group quiet: heard"));
     REQUIRE(log.text().contains("group 0: heard"));
     REQUIRE(log.text().contains("group 9 (90 of them)"));
+    REQUIRE(log.text().contains("has left out 900 "));
     sink.emit({kChange, of_group("0"), "in the next period"});
     loop.run_until_idle();
     REQUIRE(log.text().contains("in the next period"));
@@ -107,6 +108,7 @@ TEST_CASE_METHOD(World, "A loss that repeats for one group is summarized, and ne
     loop.advance(Recorder::kSummaryInterval);
     REQUIRE(lines() <= 3);
     REQUIRE(kept(kLoss) == 500);
+    REQUIRE(log.text().contains("(9); group g on t-0 (10)"));
 }
 
 TEST_CASE("A flood of events pushes only its own kind out of memory") {
