@@ -19,12 +19,15 @@ Result<controller::BrokerMemory> read_memory(runtime::FileSystem& files, const s
     return controller::decode_memory(TRY(files.read_file(path, kMemoryBytesMax)));
 }
 
-// Each run of Millrace replaces the file of the memory, and Apache Kafka has none.
+// Each run of Millrace replaces the file of the memory, and Apache Kafka has none. The replay of a
+// journal has replaced meta.properties, but not the lock of the broker that crashed.
 bool was_copied(runtime::FileSystem& files, const std::string& directory, bool has_memory) {
     auto* const origins = dynamic_cast<runtime::FileOrigins*>(&files);
-    return origins != nullptr &&
-           origins->is_copy(runtime::join_path(directory, log::kMetaPropertiesFile)) &&
-           (!has_memory || origins->is_copy(runtime::join_path(directory, kMemoryFile)));
+    const auto is_copy = [&](std::string_view name) {
+        return origins != nullptr && origins->is_copy(runtime::join_path(directory, name));
+    };
+    return has_memory ? is_copy(kMemoryFile)
+                      : is_copy(log::kMetaPropertiesFile) || is_copy(log::kLockFile);
 }
 
 }  // namespace

@@ -133,6 +133,7 @@ def recent_copy(cluster, checks):
             broker.kill()
         if topic == "files":
             shutil.copy2(history, history.with_suffix(".new")).replace(copied_history)
+            copied_history.with_name("meta.properties").touch()  # as the replay of a journal does
         restore(restored.data)
         eventually(lambda: "[]" in cluster.shell("ls", "/brokers/ids"), what="the sessions end")
         restored.start()
