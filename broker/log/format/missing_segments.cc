@@ -211,6 +211,19 @@ class CensusTaker {
         return {};
     }
 
+    // The listed size 0 is unknown, and 1 is that of a segment that was missing.
+    void check_size(std::int64_t base_offset, std::int64_t next) {
+        const std::uint64_t size = x_census.present.at(base_offset);
+        const std::uint64_t listed = x_list.sizes.at(base_offset);
+        if (listed > 1 && listed < size && x_list.sizes.contains(next)) {
+            x_census.grown.emplace(base_offset, listed);
+        }
+        if (size == 0 && listed > 0 && base_offset >= x_list.cleaned_to && next > x_start &&
+            next <= x_facts.synced_end && !has_deleted(base_offset, next)) {
+            x_census.emptied.insert(base_offset);
+        }
+    }
+
     Status check_gap(std::int64_t before, std::int64_t next) {
         const std::uint64_t size = x_census.present.at(before);
         SegmentSizes lost = listed_in(before + 1, next);
@@ -228,16 +241,10 @@ class CensusTaker {
         if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
-        // The size 0 is unknown, and 1 is that of a segment that was missing.
-        if (is_listed && !may_be_merged && x_list.sizes.contains(next) &&
-            x_list.sizes.at(before) > 1 && x_list.sizes.at(before) < size) {
-            x_census.grown.insert(*x_list.sizes.find(before));
+        if (is_listed && !may_be_merged) {
+            check_size(before, next);
         }
         const std::int64_t cleaned_to = std::max(x_facts.cleaned_to, x_list.cleaned_to);
-        if (size == 0 && is_listed && !has_listed_size && before >= cleaned_to && next > x_start &&
-            next <= x_facts.synced_end && !has_deleted(before, next)) {
-            x_census.emptied.insert(before);
-        }
         lost.merge(orphans_in(before + 1, next));
         const bool may_be_dense = (!x_facts.is_untouched || x_census.has_list_file) && size > 0 &&
                                   next > cleaned_to && next - before <= INT32_MAX &&
