@@ -97,7 +97,7 @@ bool stays_without_log(Services& services, const kafka::TopicPartition& id,
         !services.replicas.lacks(id)) {
         return false;
     }
-    if (state.leader == services.broker_id) {
+    if (state.leader == services.broker_id || state.replicas.size() < 2) {
         // This broker may have missed the creation. Nothing is written before the first leader has a log; later nobody knows it here.
         if (state.leader_epoch > 0) {
             constexpr events::Kind kEmptyLeader{"leader_without_log", "replica", LogLevel::warning,
@@ -112,7 +112,7 @@ bool stays_without_log(Services& services, const kafka::TopicPartition& id,
         }
         return false;
     }
-    if (state.replicas.size() < 2 || services.metadata.is_alive(state.leader)) {
+    if (services.metadata.is_alive(state.leader)) {
         return false;
     }
     log_warning("replica",
