@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/kafka/record.h"
+#include "tests/sim/accidents/accidents.h"
 #include "tests/sim/checks/abort_filter.h"
 
 namespace millrace::sim::tier {
@@ -93,6 +94,13 @@ std::unexpected<Error> refusal(const Source& source, kafka::ErrorCode error) {
                 fmt::format("{} answers {}", source.to_string(), kafka::name_of(error)));
 }
 
+// Such a broker refuses the lost records until it has repaired them.
+bool has_lost_files(World& world, const Source& source) {
+    const std::string machine = fmt::format("site-{}", source.broker);
+    const Accidents* accidents = world.options_of(machine).accidents;
+    return accidents != nullptr && accidents->has_harmed(machine);
+}
+
 }  // namespace
 
 std::string Source::to_string() const {
@@ -129,7 +137,7 @@ void Reader::fetch(const Source& source, std::int64_t offset, bool is_committed,
         x_world.note(
             "reader", "fetch",
             fmt::format("{} at {}: {}", source.to_string(), offset, kafka::name_of(error)));
-        if (error == kafka::ErrorCode::corrupt_message) {
+        if (error == kafka::ErrorCode::corrupt_message && !has_lost_files(x_world, source)) {
             x_world.violation(fmt::format("{} is corrupt at {}", source.to_string(), offset));
         }
         if (error != kafka::ErrorCode::none) {
