@@ -261,11 +261,11 @@ Status restore_tier_mark(LogParts& log, const SegmentCensus& census, LoadHints& 
     return log.tier().write_mark(mark);
 }
 
-// No checksum covers the stored start, and all replicas would delete up to it. A clean shutdown
-// leaves the first leader epoch at the same offset.
+// No checksum covers the stored start, and all replicas would delete up to it. The first leader epoch
+// has the same offset, and its write begins as soon as the start rises.
 void confirm_start(const LogParts& log, LoadHints& hints) {
-    if (!hints.clean || log.tier().is_marked() || log.epochs().entries().empty() ||
-        hints.log_start_offset > hints.recovery_point) {
+    if (log.tier().is_marked() || log.epochs().entries().empty() ||
+        hints.log_start_offset > std::max(hints.recovery_point, hints.high_watermark)) {
         return;
     }
     if (const std::int64_t start = log.epochs().entries().front().start_offset;

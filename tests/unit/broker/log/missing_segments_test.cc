@@ -309,6 +309,8 @@ TEST_CASE("A stored start that the leader epochs contradict deletes nothing") {
     Replica own;
     REQUIRE(own.log().advance_log_start_offset(1));
     own.end(true);
+    own.start();
+    own.end(GENERATE(true, false));
     own.files.put("/logs/log-start-offset-checkpoint", as_bytes("0\n1\nt 0 9\n"));
     own.start();
     REQUIRE(own.log().log_start_offset() == 1);
