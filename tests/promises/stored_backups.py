@@ -76,6 +76,7 @@ def check(rig, archive):
     backups = Backups(site.start().router)
     rig.checks.equal(f"{archive.name}: its cluster opens", read_all(site), expected["content"])
     backups.await_cut()
+    rig.checks.equal(f"{archive.name}: it remembers its restore", len(backups.describe()["restores"]), 1)
     backups.restore(topic="deleted", new_name="again")
     rig.checks.equal(f"{archive.name}: and goes on from its cuts", site.values("again-0"), ["after the restore"])
 

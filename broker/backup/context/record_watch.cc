@@ -11,8 +11,15 @@ namespace {
 
 // The znode is empty if it was created as the parent of the head.
 Result<kafka::BackupRecord> decode_record(BytesView data) {
-    return data.empty() ? kafka::BackupRecord()
-                        : kafka::decode_versioned<kafka::BackupRecord>(data);
+    auto record =
+        data.empty() ? kafka::BackupRecord() : kafka::decode_versioned<kafka::BackupRecord>(data);
+    if (record) {
+        return record;
+    }
+    // In stored format 8 the record ends before was_ended.
+    Bytes completed(data.begin(), data.end());
+    completed.emplace_back();
+    return kafka::decode_versioned<kafka::BackupRecord>(completed);
 }
 
 Result<Bytes> encode_record(const kafka::BackupRecord& record) {
