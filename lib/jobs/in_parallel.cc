@@ -7,8 +7,10 @@ Job<> in_parallel(std::size_t count, std::size_t width, std::function<Job<>(std:
     Status result;
     std::function<void(Status)> wake;
     Jobs running;
-    const auto ended = [&](const Status& status) {
-        result = result ? status : result;
+    const auto ended = [&](Status status) {
+        if (result) {
+            result = std::move(status);
+        }
         if (const auto waiting = std::exchange(wake, nullptr)) {
             waiting({});
         }
