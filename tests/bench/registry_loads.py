@@ -7,7 +7,7 @@ import time
 
 from broker_cluster import temporary_folder
 from harness.servers.registry_process import Registry
-from harness.servers.site import millrace_site
+from harness.servers.sites import millrace_site
 from processes import output_of, rss_mib, status_mib
 
 VERSIONS = 10

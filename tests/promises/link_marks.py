@@ -14,7 +14,7 @@ from harness.kafka_servers import START_SECONDS, Checks
 from harness.sasl_cluster import run
 from harness.servers.link_sites import LINK_FEATURE, Link
 from harness.servers.old_releases import check_refuses, with_previous_broker
-from harness.servers.site import COMPACTED, millrace_site
+from harness.servers.sites import COMPACTED, millrace_site
 from harness.waiting import holds_within
 
 checks = Checks("link_marks")

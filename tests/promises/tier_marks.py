@@ -9,7 +9,7 @@ import sys
 
 from harness.servers.old_releases import check_refuses, with_previous_broker
 from harness.servers.rig import run_parts
-from harness.servers.site import EARLIEST
+from harness.servers.sites import EARLIEST
 from harness.servers.tiered_site import KEYS, SWITCHED_OFF, TIER_FEATURE, TIERED, wait
 
 

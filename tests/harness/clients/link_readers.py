@@ -8,7 +8,7 @@ from harness.clients.aged_router import PATIENCE_SECONDS
 from harness.kafka_servers import kafka_logging
 from harness.paths import CLIENT_SOURCES
 from harness.scenarios.aged_ledger import place_of
-from harness.servers.site import SMALL_JVM
+from harness.servers.sites import SMALL_JVM
 from harness.zk_servers import java_command
 
 GO_MODULE = "module check\n\ngo 1.21\n\nrequire github.com/twmb/franz-go v1.21.7\n"

@@ -8,7 +8,7 @@ import traceback
 from harness.kafka_servers import Checks
 from harness.servers.kraft import kafka_4_jars
 from harness.servers.link_sites import Link
-from harness.servers.site import millrace_site
+from harness.servers.sites import millrace_site
 from harness.servers.tiered_site import Directory, TieredSite
 from harness.zk_servers import SKIPPED
 

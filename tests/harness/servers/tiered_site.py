@@ -9,7 +9,7 @@ from harness.kafka_cluster import Cluster
 from harness.kafka_messages import values_of
 from harness.scenarios.aged_checker import same_records
 from harness.scenarios.aged_ledger import split
-from harness.servers.site import EARLIEST, Site, site_settings
+from harness.servers.sites import EARLIEST, Site, site_settings
 from harness.waiting import eventually
 
 TIER_FEATURE = "millrace.tier.version"

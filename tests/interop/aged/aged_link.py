@@ -15,7 +15,7 @@ from harness.scenarios.aged_cluster import AgedCluster
 from harness.scenarios.aged_ledger import OPEN, place_of
 from harness.servers.aged_processes import Processes, aged_processes, run_procedures
 from harness.servers.link_sites import Link
-from harness.servers.site import Site
+from harness.servers.sites import Site
 
 FEATURES = ["millrace.new.cluster.features=true"]
 

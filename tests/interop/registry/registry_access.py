@@ -14,7 +14,7 @@ from harness.kafka_tls import Authority
 from harness.sasl_cluster import client_file, jaas, mechanism_line, sasl_broker
 from harness.servers.plain_cluster import plain_cluster
 from harness.servers.registry_process import Registry, avro_record
-from harness.servers.site import site_settings
+from harness.servers.sites import site_settings
 from harness.waiting import eventually, holds_within
 
 MECHANISM = "SCRAM-SHA-512"

@@ -18,7 +18,7 @@ from harness.servers.kraft import kafka_4_jars
 from harness.servers.link_sites import Link
 from harness.servers.registry_process import Registry, avro_record, writer_among
 from harness.servers.rig import run_parts
-from harness.servers.site import COMPACTED, kraft_site
+from harness.servers.sites import COMPACTED, kraft_site
 from harness.servers.tiered_site import Directory
 from harness.waiting import eventually
 

@@ -30,7 +30,7 @@ from harness.servers.aged_processes import Processes
 from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, SERVING, Backups
 from harness.servers.kraft import KAFKA_4_VERSION
 from harness.servers.object_stores import Minio
-from harness.servers.site import SMALL_JVM, Site
+from harness.servers.sites import SMALL_JVM, Site
 from harness.servers.tiered_site import TIERING, local_segments, wait
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars

@@ -22,7 +22,7 @@ from harness.servers.backup_site import BACKUP, SECRET, SERVING, Backups, backed
 from harness.servers.link_sites import Link
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
-from harness.servers.site import EARLIEST, TOPIC
+from harness.servers.sites import EARLIEST, TOPIC
 from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, wait
 from harness.waiting import eventually, holds_within
 

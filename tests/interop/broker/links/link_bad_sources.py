@@ -16,7 +16,7 @@ from harness.faults.kafka_proxy import KafkaProxy, each_partition, framed
 from harness.sasl_cluster import run
 from harness.servers.link_sites import LINK_FEATURE
 from harness.servers.rig import run_parts
-from harness.servers.site import kraft_site, millrace_site, split_batches
+from harness.servers.sites import kraft_site, millrace_site, split_batches
 
 MEBIBYTE = 1 << 20
 MEMORY_LIMIT_MIB = 200

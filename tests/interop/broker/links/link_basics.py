@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 
 from harness.kafka_servers import Checks
 from harness.servers.link_sites import EPOCH_DISTANCE, LINK_FEATURE, Link
-from harness.servers.site import COMPACTED, millrace_site
+from harness.servers.sites import COMPACTED, millrace_site
 
 checks = Checks("link_basics")
 ORDERS = "orders-0"

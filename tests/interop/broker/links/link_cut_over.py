@@ -21,7 +21,7 @@ from harness.clients.link_readers import Program, compiled, go_reader, java_read
 from harness.kafka_servers import Checks, kafka_logging, require, shorten
 from harness.servers.kraft import KAFKA_4_VERSION, kafka_4_jars
 from harness.servers.link_sites import Link
-from harness.servers.site import SMALL_JVM, Site, kraft_site, millrace_site
+from harness.servers.sites import SMALL_JVM, Site, kraft_site, millrace_site
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED, java_command, java_jars
 

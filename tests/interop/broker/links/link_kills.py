@@ -21,7 +21,7 @@ from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, kafka_jars, require
 from harness.servers.kraft import kafka_4_jars
 from harness.servers.link_sites import Link
-from harness.servers.site import COMPACTED, Site, first_difference, header_of, kraft_site, millrace_site, site_settings
+from harness.servers.sites import COMPACTED, Site, first_difference, header_of, kraft_site, millrace_site, site_settings
 from harness.waiting import eventually
 from harness.zk_servers import SKIPPED
 

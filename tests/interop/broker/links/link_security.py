@@ -17,7 +17,7 @@ from harness.sasl_cluster import PACKAGE, Provider, client_file, jaas, mechanism
 from harness.servers.kdc import REALM, key_distribution_center
 from harness.servers.link_sites import Link
 from harness.servers.rig import run_parts
-from harness.servers.site import TOPIC, kraft_site, millrace_site
+from harness.servers.sites import TOPIC, kraft_site, millrace_site
 
 PASSWORD = "pass-of-the-source"
 GROUP, CLUSTER = 3, 4

@@ -20,7 +20,7 @@ from harness.scenarios.aged_ledger import Ledger
 from harness.servers.kraft import kafka_4_jars
 from harness.servers.link_sites import EPOCH_DISTANCE
 from harness.servers.rig import run_parts
-from harness.servers.site import COMPACTED, EARLIEST, POLICY_VIOLATION, header_of, kraft_site, millrace_site
+from harness.servers.sites import COMPACTED, EARLIEST, POLICY_VIOLATION, header_of, kraft_site, millrace_site
 from harness.waiting import holds_within
 
 FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 74, 75

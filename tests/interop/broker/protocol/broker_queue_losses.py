@@ -96,7 +96,8 @@ def lost_state(site):
                  errors_of(site.call("DeleteTopics", 5, topic_names=[STATE], timeout_ms=30_000)), {INVALID_REQUEST})
     site.copy_coordinator("backup", "data")
     checks.equal("after a restore from before that topic, the queue starts at the beginning", site.work(2), [0, 1, 2])
-    site.check_log("the broker names the group", f"share group workers: {STATE} has lost the state of 1 ")
+    site.check_log("the broker names the group", "group workers: it reads partitions from their beginning, so finished records are "
+                                                 f"delivered again, because {STATE} has lost the state of 1 ")
     topics = [{"topic_id": site.topic_id, "partitions": [{"partition_index": 0, "acknowledgement_batches": []}]}]
     refusal = str(site.call("ShareFetch", group_id="idle", member_id="a", share_session_epoch=0, topics=topics, max_wait_ms=5000,
                             min_bytes=1, max_records=1))

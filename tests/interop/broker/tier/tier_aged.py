@@ -10,7 +10,7 @@ from harness.kafka_servers import JavaBroker, kafka_jars, kafka_logging
 from harness.scenarios.aged_checker import check
 from harness.scenarios.aged_ledger import split
 from harness.servers.aged_processes import aged_processes, run_procedures
-from harness.servers.site import SMALL_JVM
+from harness.servers.sites import SMALL_JVM
 from harness.servers.tiered_site import SWITCHED_OFF, TIER_FEATURE, TIERING, Directory, local_segments, wait
 from harness.zk_servers import SKIPPED
 

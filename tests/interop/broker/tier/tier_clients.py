@@ -18,7 +18,7 @@ from harness.kafka_servers import kafka_logging
 from harness.servers.kraft import kafka_4_jars
 from harness.servers.object_stores import Garage, Minio
 from harness.servers.rig import run_parts
-from harness.servers.site import SMALL_JVM
+from harness.servers.sites import SMALL_JVM
 from harness.servers.tiered_site import EARLIEST_LOCAL, KEYS, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments, remote_segments, wait
 from harness.zk_servers import SKIPPED, java_command
 

@@ -13,7 +13,7 @@ from harness.scenarios.aged_ledger import split
 from harness.servers.aged_processes import flip
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
-from harness.servers.site import EARLIEST
+from harness.servers.sites import EARLIEST
 from harness.servers.tiered_site import (EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, Directory, local_segments,
                                          remote_segments, wait)
 from harness.waiting import holds_within

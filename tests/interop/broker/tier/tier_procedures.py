@@ -9,7 +9,7 @@ import sys
 from harness.scenarios.aged_ledger import split
 from harness.servers.link_sites import Link
 from harness.servers.rig import run_parts
-from harness.servers.site import EARLIEST
+from harness.servers.sites import EARLIEST
 from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments,
                                          remote_segments, wait)
 
