@@ -102,7 +102,7 @@ struct [[nodiscard]] Call {
     void send(auto& client, Then then) && {
         auto receive = [reader = std::move(read), then = std::move(then)](
                            const Envelope& sent, Result<RawAnswer> answer) mutable {
-            Result<T> result = answer ? reader(*answer) : fail(std::move(answer).error());
+            Result<T> result = answer ? reader(*answer) : fail(answer.error());
             ErrorCode refusal = refusal_of(result);
             if constexpr (requires { check_all(*result); }) {
                 refusal = result ? refusal_of(check_all(*result)) : refusal;

@@ -21,13 +21,14 @@ Status check_row(const auto& row) {
 // `read` gets only responses without an error at their top.
 template <class T, class Request, class Read>
 Call<T> make_call(Target target, Request request, Read read) {
-    return {{.key = static_cast<ApiKey>(Request::kApiKey),
-             .target = std::move(target),
-             .versions = {Request::kMinVersion, kDefaultMaxVersion<Request>},
-             .encode = [request = std::move(request)](
-                           wire::Writer& writer,
-                           std::int16_t version) { request.encode(writer, version); }},
-            [read = std::move(read)](RawAnswer& answer) -> Result<T> {
+    Envelope envelope{
+        .key = static_cast<ApiKey>(Request::kApiKey),
+        .versions = {Request::kMinVersion, kDefaultMaxVersion<Request>},
+        .encode = [request = std::move(request)](wire::Writer& writer, std::int16_t version) {
+            request.encode(writer, version);
+        }};
+    envelope.target = std::move(target);
+    return {std::move(envelope), [read = std::move(read)](RawAnswer& answer) -> Result<T> {
                 auto response = TRY(ResponseOf<Request>::decode(answer.body, answer.version));
                 TRY(check_row(response));
                 return std::invoke(read, std::move(response));
