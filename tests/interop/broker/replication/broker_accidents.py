@@ -122,7 +122,7 @@ def recent_copy(cluster, checks):
             report_unchecked("recognizing a copy needs a file system with creation times")
             continue
         create(cluster, topic, 2, 1)
-        eventually(lambda: time.time() - history.stat().st_mtime > 1.5, what="the history rests")
+        eventually(lambda: history.exists() and time.time() - history.stat().st_mtime > 1.5, what="the history rests")
         snapshot(restored.data)
         write(cluster, topic, "new1")
         if topic == "device":
