@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "lib/kafka/backup.h"
 #include "lib/kafka/configs.h"
 #include "lib/kafka/controller.h"
 #include "lib/kafka/events.h"
@@ -19,6 +18,14 @@
 #include "lib/kafka/transactions.h"
 
 namespace millrace::kafka {
+
+// Most modules precompile this header, and a change of backup.schema need not rebuild them.
+struct DescribeBackupRequest;
+struct DescribeBackupResponse;
+struct RunBackupCommandRequest;
+struct RunBackupCommandResponse;
+struct BackupWorkRequest;
+struct BackupWorkResponse;
 
 // Declared only, for their result types.
 namespace response {

@@ -7,6 +7,7 @@
 #include "broker/api/call/handlers.h"
 #include "broker/api/call/request_budget.h"
 #include "broker/api/dispatch/gate.h"
+#include "lib/kafka/backup.h"
 #include "lib/runtime/processors.h"
 
 namespace millrace::broker::api {

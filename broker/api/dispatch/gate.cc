@@ -1,6 +1,7 @@
 #include "broker/api/dispatch/gate.h"
 
 #include "broker/api/call/handlers.h"
+#include "lib/kafka/backup.h"
 
 namespace millrace::broker::api {
 namespace {

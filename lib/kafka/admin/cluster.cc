@@ -4,6 +4,7 @@
 
 #include "lib/base/java_values.h"
 #include "lib/kafka/admin/make_call.h"
+#include "lib/kafka/backup.h"
 #include "lib/runtime/version.h"
 
 namespace millrace::kafka::admin {
