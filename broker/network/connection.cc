@@ -20,6 +20,9 @@ namespace {
 // How long a connection stays after the client has half-closed it or the broker has begun to close it. A client that has gone looks like
 // one that has half-closed, and its fetch may wait for days.
 constexpr Duration kLingerMax = 30s;
+// After REBOOTSTRAP_REQUIRED, Java's client of 4.4 closes all connections but that to its group
+// coordinator, on which it then waits without a time-out.
+constexpr Duration kMisroutedLinger = 1s;
 
 // No request is taken while more than this waits for the client.
 constexpr std::size_t kUnsentHigh = 128UZ << 10;
@@ -108,6 +111,9 @@ class Connection::Slot : public api::Exchange {
             done_at = x_owner.x_services.loop.now();
             x_owner.x_finished_bytes += x_frame.size();
             x_owner.mute(throttle);
+            if (is_misrouted) {
+                x_owner.limit_lingering(kMisroutedLinger);
+            }
             x_owner.send_ready();
         }
     }
@@ -394,7 +400,7 @@ void Connection::close() {
     if (!std::exchange(x_ended, true)) {
         x_stream->close();
         tell_gone();
-        limit_lingering();
+        limit_lingering(kLingerMax);
     }
 }
 
@@ -415,13 +421,13 @@ void Connection::on_end_of_input() {
         }
     }
     run_end_hook();
-    limit_lingering();
+    limit_lingering(kLingerMax);
     send_ready();
 }
 
-void Connection::limit_lingering() {
+void Connection::limit_lingering(Duration time) {
     if (x_linger == runtime::TimerId::none) {
-        x_linger = x_services.loop.run_after(kLingerMax, [this] { end(); });
+        x_linger = x_services.loop.run_after(time, [this] { end(); });
     }
 }
 

@@ -88,7 +88,7 @@ class Connection : public runtime::HalfCloseHandler {
     void send(wire::Writer frame, std::vector<api::FilePiece>& pieces);
     void refuse(const Error& why);
     void end();
-    void limit_lingering();
+    void limit_lingering(Duration time);
     bool takes_requests() const;
     void tell_gone();
     void run_end_hook();

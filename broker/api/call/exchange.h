@@ -64,7 +64,8 @@ class Exchange {
     std::size_t request_bytes = 0;     // of header and body
     // What the answer carries as throttle_time_ms; the connection is muted for as long (KIP-219).
     Duration throttle{};
-    bool is_exempt = false;  // from request_percentage
+    bool is_exempt = false;     // from request_percentage
+    bool is_misrouted = false;  // the connection ends soon after the response
     // Of a Produce request, and only until its handler returns: where the request lies in memory,
     // and the queue of the connection's Produce requests. Either may be empty.
     runtime::FrameOrigin origin;
@@ -111,6 +112,8 @@ class Call {
         x_exchange->is_exempt = true;
         x_exchange->throttle = {};
     }
+    // Says before the response that the client has meant another broker.
+    void mark_misrouted() const { x_exchange->is_misrouted = true; }
 
     void respond(kafka::ResponseOf<Request>&& response) const { respond(response); }
     // Fills in the throttle time. An answer that the protocol cannot carry closes the connection, as in Kafka.

@@ -21,6 +21,9 @@ void handle_api_versions(Services& services, kafka::ApiVersionsRequest request,
                          Call<kafka::ApiVersionsRequest> call) {
     kafka::ApiVersionsResponse response;
     response.error_code = wire_code(check_addressee(services, request));
+    if (response.error_code == wire_code(kafka::ErrorCode::rebootstrap_required)) {
+        call.mark_misrouted();
+    }
     if (response.error_code != 0) {
         call.respond(response);
         return;

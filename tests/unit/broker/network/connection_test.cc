@@ -89,6 +89,18 @@ TEST_CASE_METHOD(WiredClient, "requests and responses that wait in a connection 
             500.0 * static_cast<double>(under_way - 1));
 }
 
+TEST_CASE_METHOD(WiredClient, "KIP-1242: a connection that was meant for another cluster ends") {
+    const bool is_meant = GENERATE(false, true);
+    kafka::ApiVersionsRequest request;
+    request.cluster_id = is_meant ? "lone" : "former";
+    request.node_id = broker.services->broker_id;
+    wire->receive(kafka::request_frame({kafka::ApiKey::api_versions, 5, 1, "c"}, request));
+    pass(0ms);
+    REQUIRE(counters.bytes_out > 0);
+    pass(2s);
+    REQUIRE(has_ended != is_meant);
+}
+
 TEST_CASE_METHOD(WiredClient, "KIP-219: a producer without acks is muted for its throttle time") {
     broker.services->quotas.set({.client = "c"}, {{"producer_byte_rate", "1"}});
     const Bytes frame = produce_without_acks(0);
