@@ -299,7 +299,8 @@ jobs::Job<acl::Entries> AclStore::write(const acl::Edit& edit, const events::Ask
     };
     const ChangeOptions options{.is_repeatable = true,
                                 .on_lost_write = [&] { removed.merge(planned.removed); }};
-    const Status written = co_await x_znodes.change(acl::path_of(edit.pattern), plan, options);
+    const Znodes znodes = x_znodes.on_behalf_of(by);
+    const Status written = co_await znodes.change(acl::path_of(edit.pattern), plan, options);
     const zk::ErrorCode code = zk_code_of(written);
     if (code == zk::ErrorCode::session_expired) {
         co_return fail(no_session());

@@ -73,7 +73,8 @@ jobs::Job<> ConfigWriter::change(std::string entity, api::ConfigChanges changes,
         }
         return controller::config_ops({entity, std::move(config), version_of(node)});
     };
-    CO_TRY(co_await x_znodes.change(controller::paths::config(entity), edit, std::move(options)));
+    const Znodes znodes = x_znodes.on_behalf_of(by);
+    CO_TRY(co_await znodes.change(controller::paths::config(entity), edit, std::move(options)));
     if (before != after) {
         x_events.written(entity, before, after, by);
     }

@@ -11,6 +11,7 @@
 #include "broker/settings/broker_settings.h"
 #include "lib/base/base64.h"
 #include "lib/base/log.h"
+#include "lib/jobs/signal.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -31,25 +32,34 @@ std::string search_key(std::string_view hmac) {
     return sasl::digest(sasl::Hash::sha256, hmac);
 }
 
+Znodes::Ops with_token_notice(zk::MultiOp operation, const std::string& id) {
+    return {std::move(operation),
+            zk::CreateOp{fmt::format("{}/token_change_", kTokenNotices), to_bytes(id),
+                         zk::open_acl(), zk::CreateMode::persistent_sequential}};
+}
+
 }  // namespace
 
-std::unique_ptr<TokenStore> TokenStore::make(runtime::Loop& loop, const Config& config,
+std::unique_ptr<TokenStore> TokenStore::make(runtime::Loop& loop, const Znodes& znodes,
+                                             const Config& config,
                                              std::function<bool()> is_controller,
                                              events::Sink sink) {
     const std::chrono::milliseconds interval(
         std::min(config.int64("delegation.token.expiry.check.interval.ms"), settings::kCenturyMs));
     for (const char* key : {"delegation.token.secret.key", "delegation.token.master.key"}) {
         if (config.has(key) && !config.text(key).empty()) {
-            return std::make_unique<TokenStore>(loop, config.text(key), interval,
+            return std::make_unique<TokenStore>(loop, znodes, config.text(key), interval,
                                                 std::move(is_controller), sink);
         }
     }
     return nullptr;
 }
 
-TokenStore::TokenStore(runtime::Loop& loop, std::string secret_key, Duration check_interval,
-                       std::function<bool()> is_controller, events::Sink sink)
+TokenStore::TokenStore(runtime::Loop& loop, Znodes znodes, std::string secret_key,
+                       Duration check_interval, std::function<bool()> is_controller,
+                       events::Sink sink)
     : x_loop(loop),
+      x_znodes(std::move(znodes)),
       x_secret_key(std::move(secret_key)),
       x_check_interval(check_interval),
       x_is_controller(std::move(is_controller)),
@@ -60,30 +70,27 @@ TokenStore::TokenStore(runtime::Loop& loop, std::string secret_key, Duration che
 
 void TokenStore::attach(zk::Client& client, std::function<void()> on_loaded) {
     x_session.emplace(x_loop, client).on_loaded = std::move(on_loaded);
-    make_folders(0);
+    load();
 }
 
 void TokenStore::detach() {
     x_session.reset();
 }
 
-void TokenStore::make_folders(std::size_t first) {
-    if (first == kFolders.size()) {
-        list();
-        return;
-    }
-    const auto go_on = [this, first](const zk::Answer<zk::Created>& answer) {
-        if (answer.ok() || answer.error == zk::ErrorCode::node_exists) {
-            make_folders(first + 1);
-            return;
+void TokenStore::load() {
+    x_session->loads.start(make_folders(), [this](const Status& /*always_ok*/) { list(); });
+}
+
+jobs::Job<> TokenStore::make_folders() {
+    for (std::size_t at = 0; at < kFolders.size();) {
+        const Status created = co_await x_znodes.create(std::string(kFolders.at(at)));
+        at = created ? at + 1 : 0;
+        if (!created) {
+            log_warning("token", "cannot create {}; trying again", created.error().message);
+            CO_TRY(co_await jobs::after(x_loop, kTokenFolderRetry));
         }
-        log_warning("token", "creating {} failed with {}; trying again", kFolders.at(first),
-                    zk::name_of(answer.error));
-        x_loop.run_after(kTokenFolderRetry,
-                         x_session->life.guard([this, first] { make_folders(first); }));
-    };
-    x_session->client.create_without_data(kFolders.at(first), zk::open_acl(),
-                                          zk::CreateMode::persistent, x_session->life.guard(go_on));
+    }
+    co_return {};
 }
 
 void TokenStore::list() {
@@ -101,7 +108,7 @@ void TokenStore::list() {
             }
         }
         if (!answer.ok()) {
-            make_folders(0);  // somebody has deleted them, and the watch with them
+            load();  // somebody has deleted them, and the watch with them
         }
         finish_read();
     };
@@ -248,71 +255,59 @@ void TokenStore::remove(const std::string& id, Then then) {
     write(zk::DeleteOp{path_of(id)}, id, std::nullopt, std::move(then));
 }
 
-void TokenStore::write(zk::MultiOp operation, std::string id,
+void TokenStore::write(zk::MultiOp operation, const std::string& id,
                        std::optional<api::DelegationToken> token, Then then) {
     auto finish = [this, id, token = std::move(token),
-                   then = std::move(then)](const zk::Answer<zk::MultiResults>& answer) {
-        if (answer.error == zk::ErrorCode::no_node) {
+                   then = std::move(then)](const Status& written) {
+        if (zk_code_of(written) == zk::ErrorCode::no_node) {
             then(kafka::ErrorCode::delegation_token_not_found);
             return;
         }
-        if (!answer.ok()) {
-            log_warning("token", "writing {} failed with {}", path_of(id),
-                        zk::name_of(answer.error));
+        if (!written) {
+            log_warning("token", "cannot write {}", written.error().message);
         } else if (token) {
             keep(*token);
         } else {
             forget(id);
         }
-        then(answer.ok() ? kafka::ErrorCode::none : kafka::ErrorCode::unknown_server_error);
+        then(written ? kafka::ErrorCode::none : kafka::ErrorCode::unknown_server_error);
     };
-    if (!x_session) {
-        finish({.error = zk::ErrorCode::session_expired});
-        return;
-    }
-    const zk::CreateOp notice{fmt::format("{}/token_change_", kTokenNotices), to_bytes(id),
-                              zk::open_acl(), zk::CreateMode::persistent_sequential};
-    x_session->client.multi({std::move(operation), notice}, x_life.guard(std::move(finish)));
+    x_writes.start(x_znodes.write(with_token_notice(std::move(operation), id)), std::move(finish));
 }
 
 void TokenStore::check_expiry() {
     x_loop.run_after(x_check_interval, x_life.guard([this] { check_expiry(); }));
-    if (x_session && x_is_controller()) {
-        remove_expired("");
-        remove_old_notices();
+    if (x_session && x_is_controller() && x_session->expiry.size() == 0) {
+        x_session->expiry.start(remove_expired(x_znodes.as_controller()), [](const Status& done) {
+            if (!done) {
+                log_warning("token", "expired tokens stay until the next check: {}",
+                            done.error().message);
+            }
+        });
     }
 }
 
-// One token at a time, so that the session stays free for others.
-void TokenStore::remove_expired(const std::string& after) {
-    const auto expired = std::find_if(
-        x_tokens.upper_bound(after), x_tokens.end(),
-        [this](const auto& entry) { return entry.second.has_expired(x_loop.wall_now()); });
-    if (expired == x_tokens.end()) {
-        return;
-    }
-    remove(expired->first, [this, id = expired->first](kafka::ErrorCode error) {
-        if (error == kafka::ErrorCode::none) {
+// Removes one token or notice at a time, so that the session stays free for others.
+jobs::Job<> TokenStore::remove_expired(Znodes controller) {
+    std::string id;
+    for (auto at = x_tokens.begin(); at != x_tokens.end(); at = x_tokens.upper_bound(id)) {
+        id = at->first;
+        if (at->second.has_expired(x_loop.wall_now())) {
+            CO_TRY(co_await controller.write(with_token_notice(zk::DeleteOp{path_of(id)}, id)));
+            forget(id);
             x_sink.emit(
                 {kTokenExpired, {events::Scope::token, id}, "it has expired and is removed"});
-            remove_expired(id);
         }
-    });
-}
-
-void TokenStore::remove_old_notices() {
-    const auto look_at = [this](const zk::Answer<zk::NodeChildren>& notices) {
-        for (const std::string& name : notices.value.names) {
-            const std::string path = fmt::format("{}/{}", kTokenNotices, name);
-            x_session->reads.exists(path, {}, [this, path](const zk::Answer<zk::Stat>& notice) {
-                if (notice.ok() &&
-                    x_loop.wall_now().millis - notice.value.ctime > kTokenNoticeAgeMaxMs) {
-                    x_session->client.remove(path, zk::kAnyVersion, [](const auto&) {});
-                }
-            });
+    }
+    const auto names = CO_TRY(co_await controller.children(std::string(kTokenNotices)));
+    for (const std::string& name : names) {
+        const std::string path = fmt::format("{}/{}", kTokenNotices, name);
+        const Znodes::Node notice = CO_TRY(co_await controller.get(path));
+        if (notice && x_loop.wall_now().millis - notice->stat.ctime > kTokenNoticeAgeMaxMs) {
+            CO_TRY(co_await controller.remove(path));
         }
-    };
-    x_session->reads.get_children(std::string(kTokenNotices), {}, look_at);
+    }
+    co_return {};
 }
 
 }  // namespace millrace::broker::server

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "broker/api/call/delegation_tokens.h"
-#include "broker/cluster/coordinator_reads.h"
+#include "broker/cluster/znodes.h"
 #include "broker/events/event.h"
 #include "lib/base/config.h"
 #include "lib/runtime/life.h"
@@ -26,9 +26,10 @@ class TokenStore final : public api::DelegationTokens {
     static constexpr std::chrono::minutes kWindow{10};
 
     // Null if the settings have no secret key. The controller removes expired tokens.
-    static std::unique_ptr<TokenStore> make(runtime::Loop& loop, const Config& config,
+    static std::unique_ptr<TokenStore> make(runtime::Loop& loop, const Znodes& znodes,
+                                            const Config& config,
                                             std::function<bool()> is_controller, events::Sink sink);
-    TokenStore(runtime::Loop& loop, std::string secret_key, Duration check_interval,
+    TokenStore(runtime::Loop& loop, Znodes znodes, std::string secret_key, Duration check_interval,
                std::function<bool()> is_controller, events::Sink sink);
 
     // Reads all tokens and watches them; the client stays valid until detach. on_loaded runs when
@@ -48,7 +49,8 @@ class TokenStore final : public api::DelegationTokens {
     void remove(const std::string& id, Then then) override;
 
  private:
-    void make_folders(std::size_t first);
+    void load();
+    jobs::Job<> make_folders();
     void list();
     void read(const std::string& id);
     void finish_read();
@@ -60,13 +62,13 @@ class TokenStore final : public api::DelegationTokens {
     void begin_window();
     void release_bytes(const std::string& id);
     // `token` is the state after the operation; nullopt if it is gone then.
-    void write(zk::MultiOp operation, std::string id, std::optional<api::DelegationToken> token,
-               Then then);
+    void write(zk::MultiOp operation, const std::string& id,
+               std::optional<api::DelegationToken> token, Then then);
     void check_expiry();
-    void remove_expired(const std::string& after);
-    void remove_old_notices();
+    jobs::Job<> remove_expired(Znodes controller);
 
     runtime::Loop& x_loop;
+    Znodes x_znodes;
     std::string x_secret_key;
     Duration x_check_interval;
     std::function<bool()> x_is_controller;
@@ -85,16 +87,17 @@ class TokenStore final : public api::DelegationTokens {
 
     // What belongs to one session.
     struct Session {
-        Session(runtime::Loop& loop, zk::Client& of) : client(of), reads(loop, of) {}
+        Session(runtime::Loop& loop, zk::Client& of) : reads(loop, of) {}
 
-        zk::Client& client;
         CoordinatorReads reads;
         std::set<std::string> watched;  // ids
         std::size_t open_reads = 0;
         std::function<void()> on_loaded;
-        runtime::Life life;
+        jobs::Jobs loads;
+        jobs::Jobs expiry;
     };
     std::optional<Session> x_session;
+    jobs::Jobs x_writes;
     runtime::Life x_life;
 };
 

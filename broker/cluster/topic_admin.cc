@@ -64,7 +64,9 @@ TopicAdmin::BatchPtr TopicAdmin::make_batch(api::CreateOptions options,
                                             api::TopicOutcomes then) const {
     const Duration retry_time =
         options.timeout_ms > 0 ? std::chrono::milliseconds(options.timeout_ms) : kDefaultRetryTime;
-    return std::make_shared<Batch>(std::move(options), std::move(then), x_loop.now() + retry_time);
+    const Znodes znodes = x_znodes.on_behalf_of(options.by);
+    return std::make_shared<Batch>(znodes, std::move(options), std::move(then),
+                                   x_loop.now() + retry_time);
 }
 
 void TopicAdmin::run(const BatchPtr& batch) {
@@ -223,20 +225,20 @@ TopicAdmin::TopicJob TopicAdmin::create_topic(Batch& batch, std::size_t at,
 // The first attempt reads nothing. A topic with the planned id comes from a write whose answer was lost.
 jobs::Job<bool> TopicAdmin::write_topic(const Batch& batch, const controller::TopicPlan& plan) {
     using enum controller::ConfigNode;
-    const Status first = co_await x_znodes.write(controller::creation_ops(plan, absent));
+    const Status first = co_await batch.znodes.write(controller::creation_ops(plan, absent));
     if (zk_code_of(first) != zk::ErrorCode::node_exists && !is_transient(zk_code_of(first))) {
         CO_TRY(first);
         co_return true;
     }
     const Znodes::Node config =
-        CO_TRY(co_await x_znodes.get(paths::config(paths::topic_entity(plan.name))));
+        CO_TRY(co_await batch.znodes.get(paths::config(paths::topic_entity(plan.name))));
     bool is_own = false;
     const auto edit = [&](const Znodes::Node& node) {
         const auto stored = controller::decode_topic(data_of(node));
         is_own = !node || (stored && stored->id == plan.record.id);
         return node ? Znodes::Ops() : controller::creation_ops(plan, config ? present : absent);
     };
-    CO_TRY(co_await x_znodes.change(paths::topic(plan.name), edit, retries_of(batch)));
+    CO_TRY(co_await batch.znodes.change(paths::topic(plan.name), edit, retries_of(batch)));
     co_return is_own;
 }
 
@@ -261,7 +263,7 @@ void TopicAdmin::add_partitions(std::vector<controller::MorePartitions> topics,
 TopicAdmin::TopicJob TopicAdmin::extend_topic(const Batch& batch,
                                               const controller::MorePartitions& wanted) {
     const std::string path = paths::topic(wanted.topic);
-    const Znodes::Node before = CO_TRY(co_await x_znodes.get(path));
+    const Znodes::Node before = CO_TRY(co_await batch.znodes.get(path));
     const auto present = controller::decode_topic(data_of(before));
     if (!before || !present) {
         co_return Refusal{kafka::ErrorCode::unknown_topic_or_partition,
@@ -285,7 +287,7 @@ TopicAdmin::TopicJob TopicAdmin::extend_topic(const Batch& batch,
     };
     ChangeOptions options = retries_of(batch);
     options.on_lost_write = [&] { may_be_written = true; };
-    CO_TRY(co_await x_znodes.change(path, edit, options));
+    CO_TRY(co_await batch.znodes.change(path, edit, options));
     if (!is_own) {
         co_return Refusal{kafka::ErrorCode::invalid_request,
                           "the topic was changed at the same time; try again"};
@@ -334,7 +336,7 @@ TopicAdmin::TopicJob TopicAdmin::request_deletion(const Batch& batch, const Topi
                               "the topic is to be deleted", "", "", batch.options.by});
     const Znodes::Ops request = put(paths::delete_topic(outcome.topic), std::nullopt, {});
     for (;;) {
-        const Status written = co_await x_znodes.write(request);
+        const Status written = co_await batch.znodes.write(request);
         if (written || zk_code_of(written) == zk::ErrorCode::node_exists) {
             x_controller.deletion_requested(outcome.topic);
             break;
@@ -342,7 +344,7 @@ TopicAdmin::TopicJob TopicAdmin::request_deletion(const Batch& batch, const Topi
         if (!was_lost(zk_code_of(written)) || x_loop.now() >= batch.retry_until) {
             co_return fail(written.error());
         }
-        const Znodes::Node node = CO_TRY(co_await x_znodes.get(paths::topic(outcome.topic)));
+        const Znodes::Node node = CO_TRY(co_await batch.znodes.get(paths::topic(outcome.topic)));
         if (!node || is_other(controller::decode_topic(node->data))) {
             break;
         }

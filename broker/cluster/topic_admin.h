@@ -42,6 +42,7 @@ class TopicAdmin {
     using TopicJob = jobs::Job<controller::Refusal>;
     // One request: its topics are written, then it waits for the cluster to follow.
     struct Batch {
+        Znodes znodes;
         api::CreateOptions options;
         api::TopicOutcomes then;
         Instant retry_until;

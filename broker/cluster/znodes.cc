@@ -93,6 +93,17 @@ bool Znodes::is_deposed() const {
     return x_controller_epoch != x_session->own_epoch();
 }
 
+events::Asker Znodes::with_fence(events::Asker by) const {
+    by.controller_epoch = x_controller_epoch;
+    return by;
+}
+
+Znodes Znodes::on_behalf_of(const events::Asker& by) const {
+    Znodes fenced = *this;
+    fenced.x_controller_epoch = by.controller_epoch;
+    return fenced;
+}
+
 // Only `exists` watches a znode that is not there.
 void Znodes::follow(const std::string& path, const std::function<void(const Node&)>& take) const {
     if (!is_attached()) {

@@ -5,6 +5,7 @@
 
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/cluster/coordinator_reads.h"
+#include "broker/events/event.h"
 #include "lib/jobs/job.h"
 
 namespace millrace::broker::server {
@@ -41,6 +42,9 @@ class Znodes {
     Znodes as_controller() const;
     // Whether this broker has heard of such an election.
     bool is_deposed() const;
+    // These two carry that fence to a part of the broker that also writes for clients.
+    events::Asker with_fence(events::Asker by) const;
+    Znodes on_behalf_of(const events::Asker& by) const;
 
     // Passes the node on now and after its changes, until the session ends. A path has one follower.
     void follow(const std::string& path, const std::function<void(const Node&)>& take) const;

@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -46,10 +47,12 @@ Subject of_partition(const kafka::TopicPartition& partition);
 Subject of_group(std::string id, std::string topic = {}, std::int32_t partition = -1);
 Subject of_transaction(std::string transactional_id);
 
-// Both fields are empty if the broker has acted on its own.
+// Both texts are empty if the broker has acted on its own.
 struct Asker {
     std::string principal = {};  // "User:alice", or a part of the broker such as "link east"
     std::string address = {};
+    // If the controller asks, its change must not be written after another election.
+    std::optional<std::int32_t> controller_epoch = std::nullopt;
 
     auto operator<=>(const Asker&) const = default;
 };

@@ -15,11 +15,9 @@ namespace millrace::broker::controller {
 // Replaces the znode of that version, or creates it if there is no version.
 zk::MultiOp put_op(std::string_view path, Bytes data, std::optional<std::int32_t> version);
 
-// A deletion that was cut short may have left the topic's settings behind: creation_ops with absent then fails with node_exists
-// at operation kConfigOp, and is tried again with present. node_exists at operation kTopicOp means that the topic exists.
+// A deletion that was cut short may have left the topic's settings behind. The operations for absent
+// then fail with node_exists, as they do if the topic exists.
 enum class ConfigNode { absent, present };
-inline constexpr std::size_t kConfigOp = 0;
-inline constexpr std::size_t kTopicOp = 1;
 
 std::vector<zk::MultiOp> creation_ops(const TopicPlan& plan, ConfigNode config_node);
 

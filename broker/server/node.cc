@@ -267,7 +267,7 @@ void Node::make_services() {
         x_runtime.loop, x_znodes, broker_id(), x_config, x_metadata, *x_controller, x_configs,
         std::bind_front(&HistoryWatch::remember, &x_history), x_session.security().network());
     const auto controls = [this] { return x_cluster->is_controller(); };
-    x_tokens = TokenStore::make(loop(), config(), controls, x_events.sink());
+    x_tokens = TokenStore::make(loop(), x_znodes, config(), controls, x_events.sink());
     x_scram_users.set_tokens(x_tokens.get());
     x_groups = std::make_unique<api::GroupService>(x_runtime.loop, *x_replicas, x_config,
                                                    x_metadata, x_features);

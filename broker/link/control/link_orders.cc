@@ -267,7 +267,8 @@ Job<> change_topics(const Controls& controls, const OrderPlan& plan, events::Eve
     Future<std::vector<api::TopicOutcome>> deleting([&](const auto& done) {
         plan.deleted_topics.empty()
             ? done({})
-            : controls.services.cluster.delete_topics(plan.deleted_topics, 0, done, event.by);
+            : controls.services.cluster.delete_topics(plan.deleted_topics, 0, done,
+                                                      controls.znodes.with_fence(event.by));
     });
     event.what = fmt::format("{} for the {}", event.what, event.subject.name);
     Status status;

@@ -61,7 +61,7 @@ struct LinkContext {
     TopicFacts facts_of(const MirrorTopic& topic) const;
     // Null unless the source was last seen with this very topic.
     const mirror::SourceMetadata::Topic* at_source(const MirrorTopic& topic) const;
-    events::Asker asker() const { return {"link " + name}; }
+    events::Asker asker() const { return controls.znodes.with_fence({"link " + name}); }
 
     template <class T>
     Future<T> ask_source(admin::Call<T> call) const {

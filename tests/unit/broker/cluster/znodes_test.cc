@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/cluster/config_writer.h"
 #include "broker/cluster/watched_node.h"
 #include "broker/link/model/link_store.h"
 #include "tests/support/manual_loop.h"
@@ -150,6 +151,22 @@ TEST_CASE_METHOD(Coordinated, "Znodes: a deposed controller cannot write the rec
     }
     REQUIRE(failure_of(links.change(controller, pause_link)) == Errc::shutting_down);
     REQUIRE(holds(one_link()));
+}
+
+TEST_CASE_METHOD(Coordinated, "Znodes: a deposed controller cannot change a setting for a link") {
+    const events::Asker link = znodes.as_controller().with_fence({"link east"});
+    SettingsEvents reports{events::Sink()};
+    ConfigWriter writer(znodes, reports);
+    const auto is_written = [&](const events::Asker& by) {
+        const int before = writes;
+        writer.alter("topics/t", {{"retention.ms", "1"}}, true, [](auto, const auto&) {}, by);
+        serve();
+        return writes > before;
+    };
+    REQUIRE(is_written(link));
+    set(kEpoch, "8");
+    REQUIRE_FALSE(is_written(link));
+    REQUIRE(is_written({"User:admin"}));
 }
 
 TEST_CASE_METHOD(Coordinated, "Znodes: a write of the same epoch does not depose the controller") {
