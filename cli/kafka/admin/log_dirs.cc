@@ -8,6 +8,7 @@
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/partition_json.h"
 #include "lib/base/java_values.h"
+#include "lib/base/json_writer.h"
 #include "lib/kafka/log_dirs.h"
 
 namespace millrace::cli {

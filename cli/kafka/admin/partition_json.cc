@@ -53,10 +53,6 @@ std::optional<kafka::TopicPartition> partition_of(const Json& entry) {
     return kafka::TopicPartition{topic->get<std::string>(), kafka::PartitionId(*number)};
 }
 
-std::string json_string(std::string_view text) {
-    return Json(std::string(text)).dump();
-}
-
 std::string json_excerpt(const Json& value) {
     return unicode::excerpt(value.dump(-1, ' ', false, Json::error_handler_t::replace));
 }

@@ -27,9 +27,6 @@ std::optional<std::int32_t> int32_of(const nlohmann::json& value);
 // The "topic" and "partition" of an entry; nullopt if one is missing or of another type.
 std::optional<kafka::TopicPartition> partition_of(const nlohmann::json& entry);
 
-// The text as a JSON string, with its quotes.
-std::string json_string(std::string_view text);
-
 // The start of a value's JSON text, for a message.
 std::string json_excerpt(const nlohmann::json& value);
 
