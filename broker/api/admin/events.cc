@@ -45,6 +45,24 @@ bool may_see(const Access& access, const events::Kind& kind, const events::Subje
                                            : access.has(right, resource, subject.name);
 }
 
+// Removes what only a client with Describe on the cluster may know: who asked, and where logs lie.
+void conceal(events::Summary& summary, const replica::ReplicaSet& replicas) {
+    const auto without_paths = [&](std::string& text) {
+        constexpr std::string_view kInstead = "LOG_DIR";
+        for (const log::LogDirectory* directory : replicas.directories()) {
+            const std::string& path = directory->path();
+            for (std::size_t at = text.find(path); at != std::string::npos;
+                 at = text.find(path, at + kInstead.size())) {
+                text.replace(at, path.size(), kInstead);
+            }
+        }
+    };
+    summary.by = {};
+    without_paths(summary.what);
+    without_paths(summary.why);
+    std::ranges::for_each(summary.items, without_paths, &events::Item::detail);
+}
+
 // The part of a summary that the client has asked for and may see.
 std::optional<events::Summary> visible_part(const Access& access,
                                             const DescribeEventsRequest& request,
@@ -63,14 +81,8 @@ std::optional<events::Summary> visible_part(const Access& access,
     if (items.empty()) {
         return std::nullopt;
     }
-    return events::Summary{
-        summary.kind,
-        summary.what,
-        summary.why,
-        access.has_on_cluster(AclOperation::describe) ? summary.by : events::Asker(),
-        summary.time,
-        summary.position,
-        std::move(items)};
+    return events::Summary{summary.kind, summary.what,     summary.why,     summary.by,
+                           summary.time, summary.position, std::move(items)};
 }
 
 // Adds the summary to the response, and returns about the size that it has there.
@@ -102,7 +114,7 @@ std::size_t add_event(DescribeEventsResponse& response, events::Summary summary,
 }
 
 // Routine events must not hide a loss. So after the newest events, as many older losses may follow.
-void add_events(DescribeEventsResponse& response, const Access& access,
+void add_events(DescribeEventsResponse& response, const Services& services, const Access& access,
                 const DescribeEventsRequest& request, const auto& summaries) {
     std::size_t bytes = 0;
     std::int32_t count = 0;
@@ -118,6 +130,9 @@ void add_events(DescribeEventsResponse& response, const Access& access,
             count = 0;
         }
         if (part && (is_loss || !response.has_more)) {
+            if (!access.has_on_cluster(AclOperation::describe)) {
+                conceal(*part, services.replicas);
+            }
             bytes += add_event(response, *std::move(part), request.max_subjects);
             ++count;
         }
@@ -140,10 +155,10 @@ void handle_describe_events(Services& services, DescribeEventsRequest request,
         request.started_ms == response.started_ms ? std::max<std::int64_t>(request.position, 0) : 0;
     response.has_gap = recent.has_gap_after(after);
     if (request.position < 0) {
-        add_events(response, access, request, std::views::reverse(recent.all()));
+        add_events(response, services, access, request, std::views::reverse(recent.all()));
         std::ranges::reverse(response.events);
     } else {
-        add_events(response, access, request,
+        add_events(response, services, access, request,
                    std::ranges::subrange(recent.all().upper_bound(after), recent.all().end()));
         response.position = response.has_more ? response.events.back().position : response.position;
     }

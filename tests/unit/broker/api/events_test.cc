@@ -87,6 +87,15 @@ TEST_CASE_METHOD(World, "DescribeEvents applies the ACLs, also inside a summary"
     allow(kafka::ResourceType::cluster, "kafka-cluster", kafka::AclOperation::describe);
     REQUIRE(seen() == Lines{"one", "two", "four"});
     REQUIRE(last.events[0].principal == "User:root");
+
+    const std::string path = services->replicas.directories().front()->path() + "/open-0";
+    recorder.sink().emit({kPlain, of_topic("open"), path, path, path});
+    loop.run_until_idle();
+    REQUIRE(seen().back() == path);
+    authorizer.set({kafka::ResourceType::cluster, kafka::PatternType::literal, "kafka-cluster"},
+                   {});
+    REQUIRE(seen().back() == "LOG_DIR/open-0");
+    REQUIRE_FALSE(last.events.back().text.contains(path));
 }
 
 }  // namespace events_test
