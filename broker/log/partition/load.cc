@@ -264,8 +264,7 @@ Status restore_tier_mark(LogParts& log, const SegmentCensus& census, LoadHints& 
 // No checksum covers the stored start, and all replicas would delete up to it. The first leader epoch
 // has the same offset, and its write begins as soon as the start rises.
 void confirm_start(const LogParts& log, LoadHints& hints) {
-    if (log.tier().is_marked() || log.epochs().entries().empty() ||
-        hints.log_start_offset > std::max(hints.recovery_point, hints.high_watermark)) {
+    if (log.epochs().entries().empty()) {
         return;
     }
     if (const std::int64_t start = log.epochs().entries().front().start_offset;
@@ -293,13 +292,12 @@ Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
     census = TRY(adopt_missing_segments(log, hints, content));
     hints.is_untouched &= !census.missing_tail;  // a copy of a directory can have its old time
     log.producers().set_snapshots(content.snapshots);
-    if (content.has_tier_mark) {
-        hints.log_start_offset =
-            std::max(hints.log_start_offset, TRY(follow_tier_mark(log, content)));
-    }
+    const std::int64_t marked_start =
+        content.has_tier_mark ? TRY(follow_tier_mark(log, content)) : 0;
     content.has_epochs = content.has_epochs && TRY(load_epochs(log));
-    TRY(restore_tier_mark(log, census, hints));
     confirm_start(log, hints);
+    hints.log_start_offset = std::max(hints.log_start_offset, marked_start);
+    TRY(restore_tier_mark(log, census, hints));
     if (content.has_metadata) {
         TRY(load_topic_id(log));
     }

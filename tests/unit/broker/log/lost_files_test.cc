@@ -267,10 +267,11 @@ TEST_CASE("A torn last batch is destroyed only above the recovery point") {
     REQUIRE(disk.stray_bytes() == (is_checkpointed ? disk.batch_bytes - 1 : 0));
 }
 
-TEST_CASE("A log that ends below the start in the checkpoint is set aside") {
+TEST_CASE("A log without epochs that ends below the start in the checkpoint is set aside") {
     Disk disk;
     disk.fill(15);
     disk.stop(true);
+    disk.remove("/logs/t-0", "leader-epoch-checkpoint");
     disk.files.put("/logs/log-start-offset-checkpoint", as_bytes("0\n1\nt 0 40\n"));
     disk.start();
     REQUIRE(disk.log().log_start_offset() == 40);

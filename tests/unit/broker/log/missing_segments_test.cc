@@ -311,7 +311,8 @@ TEST_CASE("A stored start that the leader epochs contradict deletes nothing") {
     own.end(true);
     own.start();
     own.end(GENERATE(true, false));
-    own.files.put("/logs/log-start-offset-checkpoint", as_bytes("0\n1\nt 0 9\n"));
+    own.files.put("/logs/log-start-offset-checkpoint",
+                  as_bytes(fmt::format("0\n1\nt 0 {}\n", GENERATE(9, 901))));
     own.start();
     REQUIRE(own.log().log_start_offset() == 1);
 }

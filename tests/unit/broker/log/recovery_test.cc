@@ -250,6 +250,7 @@ TEST_CASE("A finished cleaning is put in the place of the segments it covers") {
 TEST_CASE("A log that ends below its checkpointed start begins anew at the start") {
     World world;
     put_golden(world);
+    world.files.put(kFolder + "leader-epoch-checkpoint", as_bytes("0\n1\n0 40\n"));
     auto log = world.open(small_segments(), {.recovery_point = 0, .log_start_offset = 40});
     REQUIRE(log->log_start_offset() == 40);
     REQUIRE(log->log_end_offset() == 40);
