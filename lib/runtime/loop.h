@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "lib/base/clock_verdict.h"
 #include "lib/base/random.h"
 #include "lib/base/time.h"
 #include "lib/runtime/loop_monitor.h"
@@ -24,6 +25,13 @@ class Loop {
     virtual Instant now() const = 0;
     // Wall clock, read once per turn. May jump.
     virtual WallTime wall_now() const = 0;
+    // The time for every decision to delete something for its age; nothing while expiry is held.
+    std::optional<WallTime> expiry_now() const { return x_clock.expiry_time(wall_now(), now()); }
+    // The time for what is stored and expires later. A jump back would make it look old.
+    WallTime stamp_now() const { return x_clock.stamp_time(wall_now(), now()); }
+    // Why the wall clock is in doubt; empty if it is not.
+    std::string clock_doubt() const { return x_clock.doubt(wall_now(), now()); }
+    ClockVerdict& clock_verdict() { return x_clock; }
 
     // Runs the task on this loop in a later turn, in the order of the calls. The only member that
     // other threads may call.
@@ -46,6 +54,7 @@ class Loop {
 
  private:
     LoopMonitor x_monitor;
+    ClockVerdict x_clock;
 };
 
 }  // namespace millrace::runtime
