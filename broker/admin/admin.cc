@@ -59,6 +59,33 @@ void add_disk_troubles(Node& node, json& status) {
     }
 }
 
+void add_record_troubles(Node& node, json& status) {
+    std::size_t damaged = 0;
+    std::size_t set_aside = 0;
+    std::size_t awaiting = 0;
+    if (node.replicas() != nullptr) {
+        for (const replica::Partition* partition : node.replicas()->all()) {
+            damaged += partition->log().damage().size();
+        }
+    }
+    for (const log::LogDirectory* directory : node.directories()) {
+        if (directory->online()) {
+            set_aside += directory->space().stray_count + directory->unassigned_count();
+        }
+    }
+    if (node.controller() != nullptr && node.controller()->core().is_active()) {
+        const controller::Controller& core = node.controller()->core();
+        for (const auto& [name, topic] : core.state().topics()) {
+            for (const auto& [number, partition] : topic.partitions) {
+                awaiting += !partition.missing_replicas().empty() && !core.is_being_deleted(name);
+            }
+        }
+    }
+    status["damagedSegments"] = damaged;
+    status["logsSetAside"] = set_aside;
+    status["partitionsAwaitingReplicas"] = awaiting;
+}
+
 }  // namespace
 
 void add_status_route(Node& node, runtime::AdminHttp& http) {
@@ -74,14 +101,23 @@ void add_status_route(Node& node, runtime::AdminHttp& http) {
                        {"offlinePartitions", health.offline},
                        {"underReplicated", health.under_replicated},
                        {"knowsAdminTls", true},
+                       {"knowsCloudBuckets", true},
                        {"cordoned", settings::cordoned_brokers(node.config())}};
         add_disk_troubles(node, status);
+        add_record_troubles(node, status);
         if (json hold = retention_hold_of(node); !hold.is_null()) {
             status["retentionHold"] = std::move(hold);
         }
         if (json tiered = node.tier() == nullptr ? json() : tier_status(node.tier()->partitions());
             !tiered.is_null()) {
             status["tier"] = std::move(tiered);
+        }
+        if (const auto bucket =
+                node.tier() == nullptr ? std::nullopt : node.tier()->bucket_report()) {
+            status["bucket"] = bucket_status(*bucket);
+        }
+        if (const std::string doubt = node.loop().clock_doubt(); !doubt.empty() && node.ready()) {
+            status["expiryHeld"] = doubt;
         }
         if (const api::Services* services = node.services()) {
             for (const kafka::FeatureInfo& info : kafka::kFeatures) {

@@ -311,6 +311,9 @@ void MetricsPage::collect_cluster(const std::shared_ptr<runtime::MetricText>& pa
     if (x_node.cleaner() != nullptr) {
         write_cleaner(x_node, *page);
         write_retention_hold(x_node.cleaner()->held_bytes(), *page);
+        page->single("millrace_broker_clock_doubted",
+                     "1 while a jump or a difference of the clocks holds or delays expiry.",
+                     !x_node.loop().clock_doubt().empty());
     }
     x_lag.write(*page);
     x_node.loop().post(x_life.guard([this, page] { collect_services(page); }));
@@ -335,7 +338,11 @@ void MetricsPage::collect_services(const std::shared_ptr<runtime::MetricText>& p
     }
     TierFigures tiered;
     if (const tier::TierService* service = x_node.tier()) {
-        tiered = {service->partitions(), service->counters(), {}, service->cached_bytes()};
+        tiered = {service->partitions(),
+                  service->counters(),
+                  {},
+                  service->cached_bytes(),
+                  service->bucket_report()};
         tiered.total = x_tier_totals.update(tiered.topics);
     }
     x_node.workers().submit_to(

@@ -128,6 +128,14 @@ const tier::Counters& TierTotals::update(const TierCounters& topics) {
 }
 
 void write_tier_metrics(const TierFigures& figures, runtime::MetricText& out) {
+    if (figures.bucket) {
+        out.single("millrace_broker_tier_bucket_failing",
+                   "1 while requests to the bucket fail. /v1/status has the cause.",
+                   !figures.bucket->problem.empty());
+        out.single("millrace_broker_tier_bucket_expires_objects",
+                   "1 if a rule of the bucket is known to delete or archive objects.",
+                   figures.bucket->expires_objects);
+    }
     if (figures.partitions.empty()) {
         return;
     }
@@ -141,6 +149,20 @@ void write_tier_metrics(const TierFigures& figures, runtime::MetricText& out) {
     }
     out.single("millrace_broker_tier_cache_bytes", "Memory for what was read from the bucket.",
                figures.cached_bytes);
+}
+
+nlohmann::json bucket_status(const tier::BucketReport& report) {
+    nlohmann::json status = nlohmann::json::object();
+    if (!report.problem.empty()) {
+        status["problem"] = report.problem;
+    }
+    if (!report.warnings.empty()) {
+        status["warnings"] = report.warnings;
+    }
+    if (report.is_unused) {
+        status["isUnused"] = true;
+    }
+    return status;
 }
 
 nlohmann::json tier_status(const std::vector<tier::PartitionReport>& partitions) {

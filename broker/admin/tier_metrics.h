@@ -29,12 +29,15 @@ struct TierFigures {
     TierCounters topics = {};
     tier::Counters total = {};
     std::uint64_t cached_bytes = 0;
+    std::optional<tier::BucketReport> bucket = std::nullopt;
 };
 
-// Writes nothing without partitions. It reads only its arguments, so it may run on any thread.
+// Writes nothing without a bucket. It reads only its arguments, so it may run on any thread.
 void write_tier_metrics(const TierFigures& figures, runtime::MetricText& out);
 
 // The field `tier` of the status. It is null without partitions.
 nlohmann::json tier_status(const std::vector<tier::PartitionReport>& partitions);
+// The field `bucket` of the status.
+nlohmann::json bucket_status(const tier::BucketReport& report);
 
 }  // namespace millrace::broker::server

@@ -292,7 +292,7 @@ jobs::Job<> TokenStore::remove_expired(Znodes controller) {
     std::string id;
     for (auto at = x_tokens.begin(); at != x_tokens.end(); at = x_tokens.upper_bound(id)) {
         id = at->first;
-        if (at->second.has_expired(x_loop.wall_now())) {
+        if (const auto now = x_loop.expiry_now(); now && at->second.has_expired(*now)) {
             CO_TRY(co_await controller.write(with_token_notice(zk::DeleteOp{path_of(id)}, id)));
             forget(id);
             x_sink.emit(

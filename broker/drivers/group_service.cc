@@ -77,7 +77,7 @@ GroupService::~GroupService() {
 }
 
 Moment GroupService::moment() const {
-    return {x_loop.now(), x_loop.wall_now()};
+    return {x_loop.now(), x_loop.stamp_now()};
 }
 
 kafka::TopicPartition GroupService::partition_of(const std::string& group_id) const {

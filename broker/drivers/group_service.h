@@ -54,7 +54,9 @@ class GroupService final : public group::ClusterView {
     }
     const group::GroupConfigs& configs() const override { return x_group_configs; }
     bool has_consumer_groups() const override { return x_features.has(kafka::Feature::group); }
-    bool is_retention_held() const override { return x_settings.cleaner.is_held; }
+    bool is_retention_held() const override {
+        return x_settings.cleaner.is_held || x_loop.expiry_now() != x_loop.wall_now();
+    }
 
  private:
     Status replay(std::int32_t partition, const kafka::BatchView& batch,

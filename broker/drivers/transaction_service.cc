@@ -234,8 +234,9 @@ void TransactionService::abort_timed_out() {
 }
 
 void TransactionService::expire_ids() {
+    const std::optional<WallTime> now = x_loop.expiry_now();
     txn::Effects tombstones =
-        x_config.values().cleaner.is_held ? txn::Effects{} : x_core.expire_ids(x_loop.wall_now());
+        x_config.values().cleaner.is_held || !now ? txn::Effects{} : x_core.expire_ids(*now);
     const bool has_more = tombstones.size() == txn::Coordinator::kExpiredAtOnce;
     perform(std::move(tombstones));
     after(has_more ? kRetryPause : x_config.values().transactional_id_check,
@@ -257,7 +258,7 @@ void TransactionService::write_marker(const kafka::TopicPartition& to, const txn
          .producer_epoch = kafka::ProducerEpoch(marker.producer.epoch),
          .coordinator_epoch = kafka::CoordinatorEpoch(marker.coordinator_epoch),
          .commit = marker.commit,
-         .timestamp = x_loop.wall_now().millis});
+         .timestamp = x_loop.stamp_now().millis});
     x_logs.append(
         {to.topic, kafka::PartitionId(number)}, batch, kAppendTimeout,
         [this, has_offsets, number, marker, then = std::move(then)](ErrorCode error, std::int64_t) {

@@ -183,6 +183,7 @@ void Node::use_session() {
                                     }
                                 });
     x_znodes.attach(x_session.client(), *x_session.reads());
+    x_clock.attach(broker_id());
     x_cluster->set_client(&x_session.client());
     learn_transaction_topic();
     x_feature_watch->attach();
@@ -494,6 +495,7 @@ void Node::update_listeners() {
 
 settings::TopicSettings Node::topic_settings(const std::string& topic) const {
     auto own = settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
+    own.log.tier_delete_delay_ms = to_millis(settings().tier.delete_delay);
     own.log.mirror = x_links == nullptr ? log::MirrorRole::none : x_links->role_of(topic);
     if (backup::restore_floor(x_configs.of(topic_entity(topic))) > 0) {
         own.log.mirror = log::MirrorRole::restoring;

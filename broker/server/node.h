@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/api/records/dead_letter_writer.h"
+#include "broker/cluster/clock_watch.h"
 #include "broker/cluster/cluster_service.h"
 #include "broker/cluster/controlled_shutdown.h"
 #include "broker/cluster/controller_driver.h"
@@ -157,6 +158,7 @@ class Node {
     LogDirectories x_directories;
     ZkSession x_session;
     Znodes x_znodes;
+    ClockWatch x_clock{x_runtime.loop, x_znodes, x_events.sink()};
     HistoryWatch x_history;
     DeletedTopics x_deleted_topics;
     // The epochs of this broker and of the controller at the last UpdateMetadata.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "coordinator/tree/backup_id.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
@@ -18,6 +19,8 @@ namespace {
 // Recovery removes a file of this name that a crash has left.
 constexpr std::string_view kCopyName = "upload.snapshot.tmp";
 constexpr Duration kDutyCheckMax = 1s;
+constexpr std::int64_t kDelaysPerWindow = 24;
+constexpr std::int64_t kDeleteDelayMaxMs = 3'600'000;
 
 }  // namespace
 
@@ -46,6 +49,7 @@ void Uploader::drop_copy() {
 void Uploader::tick() {
     runtime::Loop& loop = x_node.loop();
     loop.run_after(std::min(x_options.interval, kDutyCheckMax), x_life.guard([this] { tick(); }));
+    loop.clock_verdict().review(loop.wall_now(), loop.now());
     if (x_round.size() > 0) {
         return;
     }
@@ -57,6 +61,7 @@ void Uploader::tick() {
         x_epoch = x_node.database().epochs().current;
         x_due = loop.now();
         x_retry.succeeded();
+        x_condemned = {};
         x_status = {};
     }
     if (loop.now() >= x_due) {
@@ -173,8 +178,21 @@ Job<> Uploader::upload(Catalog& catalog, std::uint64_t ensemble) {
 
 Job<> Uploader::remove_expired(Catalog& catalog) {
     CO_TRY(check_duty());
-    const WallTime cutoff{x_node.loop().wall_now().millis - x_options.retention_ms};
-    CO_TRY(co_await x_bucket.remove(catalog, catalog.expired(cutoff)));
+    const runtime::Loop& loop = x_node.loop();
+    const std::optional<WallTime> now = loop.expiry_now();
+    if (!now) {
+        log_limited(LogLevel::warning, "backup", loop.now(), "no snapshot expires, because {}",
+                    loop.clock_doubt());
+    }
+    // However short the delay is, a snapshot stays for one more round.
+    const Duration delay = 1ms * std::clamp<std::int64_t>(x_options.retention_ms / kDelaysPerWindow,
+                                                          1, kDeleteDelayMaxMs);
+    const auto cutoff =
+        x_condemned.renew(now ? std::optional(now->millis - x_options.retention_ms) : std::nullopt,
+                          loop.now(), delay);
+    if (cutoff) {
+        CO_TRY(co_await x_bucket.remove(catalog, catalog.expired({*cutoff})));
+    }
     show(catalog);
     co_return {};
 }

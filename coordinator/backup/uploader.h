@@ -8,6 +8,7 @@
 #include "coordinator/backup/snapshot_bucket.h"
 #include "coordinator/server/node.h"
 #include "lib/base/backoff.h"
+#include "lib/base/condemnation.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::coordinator::backup {
@@ -63,6 +64,7 @@ class Uploader {
     Backoff x_retry{1s, 60s};
     // What the file at copy_path() holds. It is kept after a failed upload, so that further attempts need not write it again.
     std::optional<Taken> x_taken;
+    Condemnation x_condemned;  // the snapshots before a time
     UploadStatus x_status;
     std::uint64_t x_failures = 0;
     jobs::Jobs x_round;

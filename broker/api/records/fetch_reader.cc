@@ -22,6 +22,8 @@ constexpr std::uint64_t kCachedBytesMax = 1 << 20;
 constexpr std::uint64_t kVerifiedBytesMax = 2 << 20;
 // The first attempts start reads to fill the response. Later ones do so only while it is empty.
 constexpr int kFillingAttemptsMax = 4;
+// Each attempt passes over reads that were put off, and tries further partitions.
+constexpr int kPutOffAttemptsMax = 128;
 // Reads of the bucket form a line of their own, so that no read of a disk waits for them.
 constexpr auto kBucketReads = static_cast<runtime::ThreadGroup>(UINT32_MAX);
 
@@ -130,6 +132,7 @@ FetchAttempt FetchReader::read_all() {
         }
     }
     x_is_noted = true;
+    insist(attempt);
     attempt.has_news |= attempt.has_fresh_records;
     for (const auto& [id, read] : x_reads) {
         attempt.has_news |= read.is_used && !x_unfinished.contains(read.line);
@@ -327,7 +330,8 @@ std::optional<log::RecordRequest> FetchReader::request_for(replica::Partition& p
         .is_urgent = is_in_sync,
         // A tool that compares replicas must see what their files hold.
         .prefers_memory = bytes_so_far < kCachedBytesMax && !is_repair(),
-        .may_verify_on_loop = bytes_so_far < kVerifiedBytesMax};
+        .may_verify_on_loop = bytes_so_far < kVerifiedBytesMax,
+        .may_be_put_off = !is_follower() && !is_repair() && x_attempts <= kPutOffAttemptsMax};
 }
 
 // A partition that has to wait for a thread has no records in this attempt. Each read may take all
@@ -372,7 +376,26 @@ Result<log::Records> FetchReader::find_records(replica::Partition& partition,
     auto records = reader.take(*read->read, request);
     read->is_used = records && records->size > 0;
     attempt.has_fresh_records |= read->is_used && request.is_urgent;
+    if (read->read->is_remote()) {
+        attempt.has_remote_records |= read->is_used;
+        if (records && !read->is_used && request.may_be_put_off && !attempt.put_off) {
+            attempt.put_off.emplace(&partition, request);
+        }
+    }
     return records;
+}
+
+// A fetch that gets nothing from the bucket reads one partition anyway, so that no consumer starves.
+void FetchReader::insist(FetchAttempt& attempt) {
+    if (!attempt.put_off || attempt.has_remote_records || attempt.expected_remote_bytes > 0 ||
+        std::exchange(x_has_insisted, true)) {
+        return;
+    }
+    auto [partition, request] = *attempt.put_off;
+    request.may_be_put_off = false;
+    if (const Read& read = start_read(*partition, request); !read.read->is_done()) {
+        attempt.reading_since = attempt.reading_since.value_or(read.read->started_at());
+    }
 }
 
 FetchReader::Read& FetchReader::start_read(replica::Partition& partition,

@@ -54,6 +54,9 @@ struct FetchAttempt {
     std::uint64_t expected_bytes = 0;
     std::uint64_t expected_urgent_bytes = 0;
     std::uint64_t expected_remote_bytes = 0;
+    // The first read of the bucket that has yielded nothing. The pointer is valid in this turn only.
+    std::optional<std::pair<replica::Partition*, log::RecordRequest>> put_off;
+    bool has_remote_records = false;
     bool has_fresh_records = false;  // that needed no thread, or only an urgent read
     // There is something to tell that does not depend on a disk that is still being read.
     bool has_news = false;
@@ -120,6 +123,7 @@ class FetchReader {
     Result<log::Records> find_records(replica::Partition& partition,
                                       const log::RecordRequest& request, FetchAttempt& attempt);
     Read& start_read(replica::Partition& partition, const log::RecordRequest& request);
+    void insist(FetchAttempt& attempt);
     void forget(Read& read);
     void read_records(replica::Partition& partition, const AskedPartition& asked,
                       FetchAttempt& attempt, PartitionResponse& answer);
@@ -131,7 +135,8 @@ class FetchReader {
     std::int32_t x_follower;  // the broker that replicates; negative for a consumer
     std::uint64_t x_limit = 0;
     bool x_is_noted = false;  // the leader knows what the follower has
-    int x_attempts = 0;       // since the fetch last waited for more records
+    bool x_has_insisted = false;
+    int x_attempts = 0;  // since the fetch last waited for more records
     std::map<kafka::TopicPartition, Read> x_reads;
     std::map<Line, std::size_t> x_unfinished;  // the number of reads in each line
 };

@@ -116,7 +116,7 @@ void validate_on_loop(Services& services, const runtime::FrameOrigin& origin,
     const auto* scans = static_cast<const ProduceScan*>(origin.note.get());
     std::size_t no_budget = 0;
     batch.valid = log::validate_quickly(
-        batch.records, batch.id, batch.partition->log().config(), services.loop.wall_now().millis,
+        batch.records, batch.id, batch.partition->log().config(), services.loop.stamp_now().millis,
         scans != nullptr ? scans->find(batch.records) : nullptr,
         scans != nullptr ? no_budget : services.offload.loop_budget(services.loop.now()));
 }

@@ -127,7 +127,7 @@ void ProduceQueue::start_validation() {
     x_is_validating = true;
     const auto shared = std::make_shared<std::vector<ValidationJob>>(std::move(jobs));
     x_services.offload.run(
-        [shared, now = x_services.loop.wall_now().millis] {
+        [shared, now = x_services.loop.stamp_now().millis] {
             for (ValidationJob& job : *shared) {
                 job.run(now);
             }

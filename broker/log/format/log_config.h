@@ -62,6 +62,7 @@ struct LogConfig {
     bool deletes_on_disable = false;  // remote.log.delete.on.disable
     std::int64_t local_retention_ms = kAsWholeLog;
     std::int64_t local_retention_bytes = kAsWholeLog;
+    std::int64_t tier_delete_delay_ms = 0;  // the broker's millrace.tier.delete.delay.ms
     MirrorRole mirror = MirrorRole::none;
 
     bool serves_only_followers() const {

@@ -29,6 +29,22 @@ std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& co
 
 }  // namespace
 
+RetentionLimits RetentionDelay::renew(const LogConfig& config, std::optional<WallTime> time,
+                                      Instant now, Duration delay) {
+    const bool deletes = config.cleanup_delete && !config.is_retention_held;
+    const auto oldest = x_by_age.renew(deletes && time && config.retention_ms >= 0
+                                           ? std::optional(time->millis - config.retention_ms)
+                                           : std::nullopt,
+                                       now, delay);
+    const auto size = x_by_size.renew(deletes && config.retention_bytes >= 0
+                                          ? std::optional(-config.retention_bytes)
+                                          : std::nullopt,
+                                      now, delay);
+    return {.now_millis = oldest ? *oldest + config.retention_ms : 0,
+            .retention_ms = oldest ? config.retention_ms : -1,
+            .retention_bytes = size ? -*size : -1};
+}
+
 RetentionPlan plan_retention(std::span<const SegmentFacts> segments, const LogConfig& config,
                              const RetentionBounds& bounds) {
     std::uint64_t bytes_left = 0;

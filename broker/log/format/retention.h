@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/log/format/log_config.h"
+#include "lib/base/condemnation.h"
 
 namespace millrace::broker::log {
 
@@ -33,6 +34,26 @@ struct RetentionBounds {
     std::size_t segments_max = kRetentionLooksAhead;
     // Older records are in the bucket, and the leader decides there when their time has passed.
     bool has_remote_part = false;
+};
+
+// What retention may delete now. A limit of -1 deletes nothing.
+struct RetentionLimits {
+    std::int64_t now_millis = 0;
+    std::int64_t retention_ms = -1;
+    std::int64_t retention_bytes = -1;
+};
+
+// Lets retention delete only what it has wanted to delete throughout a delay. A setting or a clock
+// that is corrected within it has deleted nothing.
+class RetentionDelay {
+ public:
+    // Without a time, nothing expires by age.
+    RetentionLimits renew(const LogConfig& config, std::optional<WallTime> time, Instant now,
+                          Duration delay);
+
+ private:
+    Condemnation x_by_age;
+    Condemnation x_by_size;  // of the negative limit, since a lower one deletes more
 };
 
 struct RetentionPlan {

@@ -49,7 +49,7 @@ CompactionPlan compaction_plan_of(const LogParts& log) {
         .stable_end = std::min({stable_end, log.durability().replaceable_end(),
                                 log.claims().compactions().limit_at(log.now_millis())}),
         .cleaned_to = log.segments().cleaned_to(),
-        .now_millis = log.now_millis()};
+        .now_millis = log.expiry_millis()};
     const bool needs_times =
         config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms != kNoLimit;
     bool lacks_times = false;
@@ -94,7 +94,7 @@ Compaction::Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob 
       x_job(std::move(job)),
       x_generation(log.segments().generation()),
       x_started(x_loop.now()),
-      x_now_millis(log.now_millis()),
+      x_now_millis(log.expiry_millis()),
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
       x_output_queue(

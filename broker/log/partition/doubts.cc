@@ -29,7 +29,7 @@ std::vector<SegmentFacts> unexpired_below(const LogParts& log, std::int64_t offs
         plan_retention(facts, log.config(),
                        {.log_start = log.doubts().kept_files.empty() ? segments.start_offset() : 0,
                         .high_watermark = offset,
-                        .now_millis = log.now_millis(),
+                        .now_millis = log.expiry_millis(),
                         .segments_max = facts.size()});
     facts.erase(facts.begin(), facts.begin() + static_cast<std::ptrdiff_t>(plan.drop));
     std::erase_if(facts, [&](const SegmentFacts& segment) {

@@ -28,15 +28,21 @@ std::size_t count_local_excess(const LogParts& log, std::int64_t bound,
                                  ? 0
                                  : config.local_retention_bytes_in_force();
     const SegmentSet& segments = log.segments();
-    return plan_retention(retention_facts(segments, log.now_millis()), config,
-                          {segments.start_offset(), bound, log.now_millis()})
+    std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
+    for (SegmentFacts& segment : facts) {
+        if (segment.largest_timestamp > log.now_millis()) {
+            segment.largest_timestamp = -1;  // the time of its file counts, as in KAFKA-20609
+        }
+    }
+    return plan_retention(facts, config, {segments.start_offset(), bound, log.expiry_millis()})
         .drop;
 }
 
 bool is_too_old_to_stay_open(const LogParts& log) {
     const Segment& active = log.segments().active();
+    const std::int64_t first = active.known_first_timestamp().value_or(-1);
     const std::int64_t since =
-        std::max(active.created_millis(), active.known_first_timestamp().value_or(-1));
+        std::max(active.created_millis(), first > log.now_millis() ? -1 : first);
     return log.now_millis() - (since >= 0 ? since : active.modified_millis()) >
            log.config().segment_ms;
 }

@@ -4,6 +4,7 @@
 
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/log_ends.h"
+#include "broker/log/format/retention.h"
 #include "broker/log/partition/append_gate.h"
 #include "broker/log/partition/doubts.h"
 #include "broker/log/partition/durability.h"
@@ -40,11 +41,16 @@ class LogParts : public LogHome {
     auto& truncations(this auto& self) { return self.x_truncations; }
     auto& tier(this auto& self) { return self.x_tier; }
     auto& doubts(this auto& self) { return self.x_doubts; }
+    RetentionDelay& retention_delay() { return x_retention_delay; }
     FreshOffsets& fresh() { return x_fresh; }
     ParkedReads& parked_reads() { return x_parked_reads; }
     std::weak_ptr<LogParts> weak() { return watch(*this); }
 
     LogEnds ends() const;
+    // The time by which things expire. While expiry is held it is 0, at which nothing is old.
+    std::int64_t expiry_millis() const {
+        return context().loop.expiry_now().value_or(WallTime()).millis;
+    }
     // A view of the log itself, for this turn of the loop. Its reads fail instead of waiting.
     LogView view_of_memory();
     // A view of the log itself that may block, which is allowed only while the log is loading.
@@ -75,6 +81,7 @@ class LogParts : public LogHome {
     Truncations x_truncations{*this};
     TierLink x_tier{*this};
     Doubts x_doubts;
+    RetentionDelay x_retention_delay;
     FreshOffsets x_fresh;
     ParkedReads x_parked_reads;
 };

@@ -6,6 +6,7 @@
 #include "broker/log/partition/full_disk.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/look_up.h"
+#include "broker/log/partition/partition_log.h"
 #include "broker/log/partition/truncation.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
@@ -25,17 +26,28 @@ SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
     return std::next(segments.begin(), static_cast<std::ptrdiff_t>(count));
 }
 
+RetentionLimits renew_limits(LogParts& log) {
+    const bool uses_bucket = log.config().is_tiered() || log.segments().has_remote_part();
+    return log.retention_delay().renew(
+        log.config(), log.loop().expiry_now(), log.loop().now(),
+        std::chrono::milliseconds(uses_bucket ? log.config().tier_delete_delay_ms : 0));
+}
+
 Result<bool> retain(LogParts& log) {
     const SegmentSet& segments = log.segments();
     std::vector<SegmentFacts> facts = retention_facts(segments, log.now_millis());
     for (SegmentFacts& fact : facts) {
         fact.size = log.doubts().trusted_size(fact.base_offset, fact.size);
     }
+    const RetentionLimits limits = renew_limits(log);
+    LogConfig config = log.config();
+    config.retention_ms = limits.retention_ms;
+    config.retention_bytes = limits.retention_bytes;
     const RetentionPlan plan =
-        plan_retention(facts, log.config(),
+        plan_retention(facts, config,
                        {.log_start = log.doubts().kept_files.empty() ? segments.start_offset() : 0,
                         .high_watermark = segments.high_watermark(),
-                        .now_millis = log.now_millis(),
+                        .now_millis = limits.now_millis,
                         .has_remote_part = segments.has_remote_part()});
     if (plan.drop == 0) {
         return false;
@@ -93,6 +105,10 @@ Expired find_expired(const SegmentSet& segments, LogConfig config, std::int64_t 
 }
 
 }  // namespace
+
+RetentionLimits renew_retention_limits(PartitionLog& log) {
+    return renew_limits(log.parts());
+}
 
 std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64_t now_millis) {
     std::vector<SegmentFacts> facts;

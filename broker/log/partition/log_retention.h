@@ -13,7 +13,12 @@ namespace millrace::broker::log {
 
 class LogParts;
 class LogView;
+class PartitionLog;
 class SegmentSet;
+
+// For both parts of a log. With a bucket they lag by millrace.tier.delete.delay.ms, which runs from
+// the first call that sees a change.
+RetentionLimits renew_retention_limits(PartitionLog& log);
 
 // A segment whose indexes are not loaded counts as new.
 std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64_t now_millis);

@@ -53,7 +53,7 @@ void ProducerHistory::note_high_watermark() {
 }
 
 void ProducerHistory::expire(std::int64_t expiration_ms) {
-    x_state.expire(x_log.now_millis(), expiration_ms);
+    x_state.expire(x_log.expiry_millis(), expiration_ms);
 }
 
 void ProducerHistory::forget_deleted_damage() {

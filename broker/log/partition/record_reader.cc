@@ -293,7 +293,8 @@ void BackgroundRead::read_remote(LogParts& log) {
         }
     };
     if (const auto remote = log.tier().remote().lock()) {
-        remote->read({x_request.range, x_request.with_aborted, x_request.skips_empty_batches},
+        remote->read({x_request.range, x_request.with_aborted, x_request.skips_empty_batches,
+                      x_request.may_be_put_off},
                      take);
         return;
     }
@@ -408,6 +409,7 @@ bool RecordReader::suits(const BackgroundRead& read, const RecordRequest& reques
     if (read.x_log.lock().get() != &x_log || read.x_generation != x_log.segments().generation() ||
         had.offset != wanted.offset || had.upper_bound > wanted.upper_bound ||
         read.x_request.with_aborted != request.with_aborted ||
+        (read.x_is_remote && read.x_request.may_be_put_off && !request.may_be_put_off) ||
         read.x_request.lists_batches != request.lists_batches ||
         read.x_request.skips_empty_batches != request.skips_empty_batches) {
         return false;

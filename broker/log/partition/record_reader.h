@@ -29,6 +29,7 @@ struct RecordRequest {
     bool may_verify_on_loop = false;
     // Fills Records::batches. A stretch of very many batches is cut short.
     bool lists_batches = false;
+    bool may_be_put_off = false;  // see RemoteRead
 };
 
 // Whole batches that are ready to be sent: first a range of a file, then bytes from memory.

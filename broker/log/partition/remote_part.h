@@ -27,6 +27,8 @@ struct RemoteRead {
     ReadRequest range;
     bool with_aborted = false;
     bool skips_empty_batches = false;
+    // The read yields nothing if its records would push those of other reads out of the cache.
+    bool may_be_put_off = false;
 };
 
 // Whole batches. If there are none, end_offset may lie behind a gap, where the reader must go on.

@@ -10,6 +10,8 @@ constexpr std::size_t kLoadsMax = 4096;  // with those that wait
 constexpr std::uint64_t kRequestBytesMax = 4 << 20;
 constexpr std::uint64_t kEntryBytes = 256;  // what the cache itself needs for one
 constexpr std::uint64_t kListBytesUsual = 32 << 10;
+// So long after its last use, a reader is expected to come back for the rest of a block.
+constexpr Duration kEntryNeededFor = 10s;
 
 template <class T>
 Result<T> naming_object(const std::string& key, Result<T> result) {
@@ -20,7 +22,11 @@ Result<T> naming_object(const std::string& key, Result<T> result) {
 
 ObjectCache::ObjectCache(runtime::Loop& loop, StoreAccess& store,
                          const settings::TierSettings& settings)
-    : x_store(store), x_settings(settings), x_turns(loop, kLoadsAtOnce), x_pace(loop) {}
+    : x_loop(loop),
+      x_store(store),
+      x_settings(settings),
+      x_turns(loop, kLoadsAtOnce),
+      x_pace(loop) {}
 
 Job<ObjectCache::Items> ObjectCache::load_manifest(std::string key, bucket::Stamp stamp) {
     const SharedBytes bytes = CO_TRY(co_await x_store.get(key, bucket::kManifestBytesMax));
@@ -111,12 +117,31 @@ void ObjectCache::end(const std::vector<Key>& keys, const Result<Items>& items) 
         }
         entry.item = {*outcome, (*items)[i].bytes + kEntryBytes};
         entry.age = x_by_age.insert(x_by_age.end(), keys[i]);
+        entry.needed_until = x_loop.now() + kEntryNeededFor;
         x_kept_bytes += entry.item.bytes;
     }
     make_room();
     for (runtime::Task& answer : answers) {
         answer();
     }
+}
+
+// An eighth of the cache is left for indexes, and for the reads that cannot be put off.
+bool ObjectCache::has_room(std::uint64_t bytes) const {
+    const std::uint64_t limit = x_settings.cache_bytes - x_settings.cache_bytes / 8;
+    std::uint64_t needed = x_kept_bytes + x_loading_bytes + bytes;
+    for (auto key = x_by_age.begin(); key != x_by_age.end() && needed > limit; ++key) {
+        const Entry& entry = x_entries.at(*key);
+        if (entry.needed_until > x_loop.now()) {
+            break;
+        }
+        needed -= entry.item.bytes;
+    }
+    return needed <= limit;
+}
+
+bool ObjectCache::admits(const bucket::RemoteSegment& segment, const bucket::Block& block) const {
+    return x_entries.contains({segment.stamp, block.position}) || has_room(block.size);
 }
 
 // Loads that wait for their turn have no memory yet, so they push out at most half of the cache.
@@ -132,6 +157,7 @@ void ObjectCache::make_room() {
 Shared<void> ObjectCache::touch(Entry& entry) {
     if (entry.item.value != nullptr) {
         x_by_age.splice(x_by_age.end(), x_by_age, entry.age);
+        entry.needed_until = x_loop.now() + kEntryNeededFor;
     }
     return entry.item.value;
 }
@@ -214,7 +240,7 @@ void ObjectCache::read_ahead(const SegmentPlace& place, std::span<const bucket::
         bytes += block.size;
     }
     if (!keys.empty() && x_loading_bytes + bytes <= ahead_bytes_max() &&
-        x_loads.size() < kLoadsAtOnce) {
+        x_loads.size() < kLoadsAtOnce && has_room(bytes)) {
         const auto wanted = blocks.first(keys.size());
         begin(keys, bytes, load_blocks(place, {wanted.begin(), wanted.end()}));
     }
@@ -229,6 +255,7 @@ void ObjectCache::release(const bucket::Stamp& stamp, const bucket::Block& block
     const auto found = x_entries.find({stamp, block.position});
     if (found != x_entries.end() && found->second.item.value != nullptr) {
         x_by_age.splice(x_by_age.begin(), x_by_age, found->second.age);
+        found->second.needed_until = {};
     }
 }
 

@@ -48,6 +48,8 @@ class ObjectCache {
     // Begins to read the first of the blocks unless it is here, and some more in the same request.
     void read_ahead(const SegmentPlace& place, std::span<const bucket::Block> blocks);
     bool has(const bucket::RemoteSegment& segment, const bucket::Block& block) const;
+    // Whether the block is here or on its way, or fits without pushing out what readers still need.
+    bool admits(const bucket::RemoteSegment& segment, const bucket::Block& block) const;
     // A reader has passed the block, so it goes first.
     void release(const bucket::Stamp& stamp, const bucket::Block& block);
     std::uint64_t ahead_bytes_max() const { return x_settings.cache_bytes / 2; }
@@ -69,6 +71,7 @@ class ObjectCache {
         Item item = {};  // without a value while it is loaded
         std::vector<std::function<void(Result<Shared<void>>)>> waiting = {};
         std::list<Key>::iterator age = {};
+        Instant needed_until = {};
     };
 
     Job<Items> load_manifest(std::string key, bucket::Stamp stamp);
@@ -82,8 +85,10 @@ class ObjectCache {
     Job<Shared<T>> obtain(Key key, std::uint64_t bytes, Job<Items> load);
     Shared<void> find_or_begin(const Key& key, std::uint64_t bytes, Job<Items> load);
     Shared<void> touch(Entry& entry);
+    bool has_room(std::uint64_t bytes) const;
     void make_room();
 
+    runtime::Loop& x_loop;
     StoreAccess& x_store;
     const settings::TierSettings& x_settings;
     jobs::Turns x_turns;

@@ -101,8 +101,8 @@ Job<log::RemoteRecords> RemoteReader::try_read(log::RemoteRead request) {
             CO_TRY(co_await x_catalog.segments_at(*log.lineage, request.range.offset));
         records = CO_TRY(co_await read_segment(run.segments.front(), request));
         if (records.pieces.empty() && records.end_offset == request.range.offset) {
-            co_return log::RemoteRecords{.end_offset =
-                                             first_offset};  // the first batch is too large
+            // The first batch is too large, or the read is put off.
+            co_return log::RemoteRecords{.end_offset = first_offset};
         }
     }
     if (records.pieces.empty()) {
@@ -140,6 +140,9 @@ Job<log::RemoteRecords> RemoteReader::read_segment(bucket::RemoteSegment segment
         if (!is_first &&
             (block.size > room || records.end_offset >= end ||
              records.pieces.size() == kBlocksPerReadMax || !cache.has(segment, block))) {
+            co_return records;
+        }
+        if (request.may_be_put_off && !cache.admits(segment, block)) {
             co_return records;
         }
         const SharedBytes bytes = CO_TRY(co_await cache.block(place, block));
@@ -207,11 +210,23 @@ Job<RemoteReader::Aborted> RemoteReader::find_local_aborted(std::int64_t marker_
 
 Job<log::RemoteSearch> RemoteReader::try_search(std::optional<std::int64_t> timestamp) {
     const std::int64_t local_start = CO_TRY(x_catalog.log())->local_start_offset();
+    if (const auto& head = x_catalog.head(); head && timestamp > head->newest_millis &&
+                                             head->figures.end >= local_start &&
+                                             x_catalog.head_fits(*CO_TRY(x_catalog.log()))) {
+        co_return log::RemoteSearch{.end = head->figures.end};
+    }
     const LogInBucket log = CO_TRY(co_await x_catalog.find_log(local_start));
+    const auto is_on_disk = [this](std::int64_t offset) {
+        const auto own = x_catalog.log();
+        return own && offset >= (*own)->local_start_offset();
+    };
     const Wanted wanted{timestamp.value_or(log.lineage->max_timestamp()),
                         std::max(CO_TRY(x_catalog.log())->log_start_offset(), log.lineage->start),
                         log.end};
     for (std::int64_t next = wanted.first_offset; next < log.end && wanted.timestamp >= 0;) {
+        if (is_on_disk(next)) {
+            co_return log::RemoteSearch{.end = next};
+        }
         const bucket::PageEntry* page = bucket::page_at(*log.lineage, next);
         if (page != nullptr && page->max_timestamp < wanted.timestamp) {
             next = page->end_offset;
@@ -219,6 +234,9 @@ Job<log::RemoteSearch> RemoteReader::try_search(std::optional<std::int64_t> time
         }
         const SegmentRun run = CO_TRY(co_await x_catalog.segments_at(*log.lineage, next));
         for (const bucket::RemoteSegment& segment : run.segments) {
+            if (is_on_disk(next)) {
+                break;
+            }
             next = segment.end_offset;
             if (const Found found = CO_TRY(co_await search_segment(segment, wanted))) {
                 co_return log::RemoteSearch{found, log.end};

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/log/partition/remote_part.h"
 #include "broker/tier/format/layout.h"
@@ -31,6 +32,13 @@ struct TierPoint {
     bool has_manifest = false;
     log::RemoteFigures figures;  // empty unless its segments are whole and fit the log
     bool has_loss = false;       // segments of the log are missing in the bucket
+};
+
+struct BucketReport {
+    std::string problem = {};                // why requests to the store fail; empty if they do not
+    std::vector<std::string> warnings = {};  // its rules that expire, lock or version objects
+    bool expires_objects = false;
+    bool is_unused = false;  // tiered storage is known to have nothing in it
 };
 
 struct PartitionReport {

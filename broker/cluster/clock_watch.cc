@@ -1,0 +1,111 @@
+#include "broker/cluster/clock_watch.h"
+
+#include "lib/base/limited_log.h"
+#include "lib/base/text.h"
+
+namespace millrace::broker::server {
+namespace {
+
+constexpr std::string_view kClockPath = "/cluster/millrace_clock";
+constexpr Duration kClockReviewedEvery = 1s;
+constexpr Duration kClockComparedWhileHeld = 5s;
+constexpr Duration kClockComparedInDoubt = 60s;
+constexpr Duration kClockComparedEvery = std::chrono::hours(1);
+
+constexpr events::Kind kClockDoubted{"clock_doubted", "broker", LogLevel::warning,
+                                     events::Weight::audit};
+constexpr events::Kind kClockTrusted{"clock_trusted", "broker", LogLevel::info,
+                                     events::Weight::audit};
+
+}  // namespace
+
+ClockWatch::ClockWatch(runtime::Loop& loop, Znodes znodes, events::Sink events)
+    : x_loop(loop), x_znodes(std::move(znodes)), x_events(events) {
+    x_loop.clock_verdict().await_coordinators();
+}
+
+void ClockWatch::attach(std::int32_t broker_id) {
+    begin_comparison();
+    if (std::exchange(x_broker_id, broker_id) < 0) {
+        tick();
+    }
+}
+
+void ClockWatch::tick() {
+    x_loop.run_after(kClockReviewedEvery, x_life.guard([this] { tick(); }));
+    if (!x_compared_at) {
+        return;
+    }
+    review();
+    const Duration pause = !x_loop.expiry_now() ? kClockComparedWhileHeld
+                           : x_has_stored_time  ? kClockComparedEvery
+                                                : kClockComparedInDoubt;
+    if (x_znodes.is_attached() && x_loop.now() - *x_compared_at >= pause) {
+        begin_comparison();
+    }
+}
+
+void ClockWatch::begin_comparison() {
+    if (x_comparison.size() > 0) {
+        return;
+    }
+    x_comparison.start(compare(), [this](const Status& compared) {
+        x_compared_at = x_loop.now();
+        x_has_stored_time = compared && x_loop.clock_doubt().empty();
+        if (!compared && x_znodes.is_attached()) {
+            log_limited(LogLevel::warning, "broker", x_loop.now(),
+                        "cannot compare the clock with the coordinators': {}",
+                        compared.error().message);
+        }
+    });
+}
+
+jobs::Job<> ClockWatch::compare() {
+    const Znodes::Node before = CO_TRY(co_await x_znodes.get(std::string(kClockPath)));
+    constexpr std::int64_t kYear10000 = 253'402'300'800'000;
+    if (const auto agreed = parse_integer<std::int64_t>(as_text(data_of(before)));
+        agreed && *agreed >= 0 && *agreed < kYear10000) {
+        x_loop.clock_verdict().recall({*agreed}, x_loop.now());
+    }
+    const bool was_doubted = !x_loop.clock_doubt().empty();
+    CO_TRY(co_await write(before));
+    const Znodes::Node after = CO_TRY(co_await x_znodes.get(std::string(kClockPath)));
+    if (!after) {
+        co_return fail(Errc::not_found, std::string(kClockPath) + " was deleted meanwhile");
+    }
+    x_loop.clock_verdict().hear(ClockVerdict::Witness::coordinators, {after->stat.mtime},
+                                x_loop.now());
+    review();
+    if (was_doubted && !x_is_doubted) {
+        co_return co_await write(after);
+    }
+    co_return {};
+}
+
+// If another broker has written the znode meanwhile, its write serves as well.
+jobs::Job<> ClockWatch::write(const Znodes::Node& node) {
+    Bytes agreed = node ? node->data : Bytes();
+    if (x_loop.clock_doubt().empty()) {
+        agreed = to_bytes(std::to_string(x_loop.wall_now().millis));
+    }
+    const Status written = co_await x_znodes.write(put(kClockPath, node, std::move(agreed)));
+    co_return was_outrun(zk_code_of(written)) ? Status() : written;
+}
+
+void ClockWatch::review() {
+    x_loop.clock_verdict().review(x_loop.wall_now(), x_loop.now());
+    const std::string doubt = x_loop.clock_doubt();
+    if (std::exchange(x_is_doubted, !doubt.empty()) == !doubt.empty()) {
+        return;
+    }
+    if (x_is_doubted) {
+        x_events.emit(
+            {kClockDoubted, events::of_broker(x_broker_id), "expiry by age and compaction are held",
+             "correct the clock that is wrong; after an hour the earliest clock counts", doubt});
+    } else {
+        x_events.emit({kClockTrusted, events::of_broker(x_broker_id), "expiry goes on", "",
+                       "the clocks agree"});
+    }
+}
+
+}  // namespace millrace::broker::server
