@@ -31,6 +31,9 @@ def check_other(checks, cluster, name, other, refusal):
     def read():
         return sorted(cluster.kcat("-C", "-t", "orders", "-e", "-q").stdout.split())
 
+    def group(*words):
+        return cluster.tool("kafka-consumer-groups.sh", "--group", name.replace(" ", "-"), *words).stdout
+
     # The release of format 2 registers exactly as Apache Kafka does, so the controller cannot tell them apart.
     named = "broker 1 runs Apache Kafka"
     records = read()
@@ -42,6 +45,9 @@ def check_other(checks, cluster, name, other, refusal):
     second.start()
     raised = switch(cluster, "upgrade", "4.4")
     checks.check("the levels are raised", raised.returncode == 0, raised)
+    group("--reset-offsets", "--topic", "orders", "--to-latest", "--execute")
+    offsets = sorted(group("--describe").split())
+    assert offsets.count("orders") == 3, offsets
 
     second.stop()
     named_before = first.log_text(LOG_BYTES).count(named)
@@ -63,6 +69,7 @@ def check_other(checks, cluster, name, other, refusal):
     first.stop()
     checks.check(f"{name} leads", cluster.in_sync("orders", {1}), cluster.partitions("orders"))
     checks.equal(f"{name} serves every record", read(), records)
+    checks.equal(f"{name} serves the offsets that were stored with a topic id", sorted(group("--describe").split()), offsets)
     first.start()
     checks.check(f"{name} is the controller", holds_within(lambda: cluster.controller() == 1), cluster.controller())
     assert cluster.in_sync("orders", {0, 1})

@@ -84,6 +84,23 @@ class HttpDelayingProxy(DelayingProxy):
                     return
 
 
+class ResponseLosingProxy(DelayingProxy):
+    """The next request that contains the bytes of `mark` reaches the server, but its connection breaks before the response."""
+
+    def __init__(self, target_port):
+        super().__init__(target_port, 0)
+        self.mark = None
+
+    def serve(self, client):
+        with client, socket.create_connection(("127.0.0.1", self.target_port)) as server:
+            while chunk := (source := select.select([client, server], [], [])[0][0]).recv(CHUNK_BYTES):
+                (server if source is client else client).sendall(chunk)
+                if source is client and self.mark and self.mark in chunk:
+                    self.mark = None
+                    server.recv(1)
+                    return
+
+
 def in_background(work, *arguments):
     """A socket that is closed or reset ends the work."""
     def run():

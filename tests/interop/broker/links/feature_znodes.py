@@ -11,6 +11,7 @@ import time
 from kazoo.client import KazooClient
 
 from harness.clients.aged_router import CONTROLLER
+from harness.faults.delaying_proxy import ResponseLosingProxy
 from harness.servers.backup_site import backed_up
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, wait
@@ -96,6 +97,40 @@ def link_events(rig):
     rig.passed("the log tells the life of the link")
 
 
+def lose_confirmations(rig, site):
+    """Restarts the broker with a proxy on its way to the coordinator."""
+    proxy = rig.stack.enter_context(ResponseLosingProxy(site.coordinator.port))
+    site.brokers[0].stop()
+    site.brokers[0].settings.append(f"zookeeper.connect=127.0.0.1:{proxy.port}")
+    site.start()
+    return proxy
+
+
+def unconfirmed_link_orders(rig):
+    link, _ = running_link(rig)
+    proxy = lose_confirmations(rig, link.target)
+    proxy.mark = b'"is_paused":true'
+    link.run("pause")
+    rig.passed(link.target.await_log(f"paused, but the coordinators have not confirmed that{BY_USER}"))
+    link.run("resume")
+    proxy.mark = b"promoted"
+    link.run("promote")
+    link.target.await_log(f"orders: promoted from the link {link.name}")
+    rig.checks.equal("a promotion is reported although its confirmation was lost", proxy.mark, None)
+
+
+def unconfirmed_restore(rig):
+    site, backups = backed_up(rig, Directory(rig.folder / "bucket"))
+    proxy = lose_confirmations(rig, site)
+    site.write(site.create("orders"), "one")
+    backups.await_cut()
+    proxy.mark = b"checking"
+    backups.answer("restore", topic="orders", new_name="again")
+    site.await_log(f"restore 1 is ordered, but the coordinators have not confirmed that{BY_USER}")
+    events = site.router.call(CONTROLLER, "DescribeEvents", 0, kind="restore_ordered")["events"]
+    rig.checks.equal("the event names a backup, so it needs the right on the cluster", events[0]["subjects"][0]["scope"], "cluster")
+
+
 def deleted_source(rig):
     link, place = running_link(rig)
     link.source.delete("orders")
@@ -117,7 +152,8 @@ def bucket_events(rig):
     rig.passed("the log tells of the restore and of the expiry")
 
 
-PARTS = [deposed_controller, idle_brokers, damaged_record, link_events, deleted_source, bucket_events]
+PARTS = [deposed_controller, idle_brokers, damaged_record, link_events, unconfirmed_link_orders, unconfirmed_restore, deleted_source,
+         bucket_events]
 
 if __name__ == "__main__":
     sys.exit(run_parts("feature_znodes", PARTS, sys.argv[1], sys.argv[2:]))

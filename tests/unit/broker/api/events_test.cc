@@ -98,4 +98,18 @@ TEST_CASE_METHOD(World, "DescribeEvents applies the ACLs, also inside a summary"
     REQUIRE_FALSE(last.events.back().text.contains(path));
 }
 
+TEST_CASE_METHOD(World, "A client without rights cannot write into the timeline of a group") {
+    broker::acl::Authorizer authorizer({});
+    broker::testing::NoAclStore store;
+    broker::api::Authorization authorization{authorizer, store};
+    const bool has_rights = GENERATE(false, true);
+    services->authorization = has_rights ? nullptr : &authorization;
+    REQUIRE(ask(kafka::ShareGroupHeartbeatRequest{.group_id = "queue"}, 1));
+    REQUIRE(ask(kafka::ConsumerGroupHeartbeatRequest{.group_id = "billing"}, 1));
+    services->authorization = nullptr;
+    loop.advance(2s);
+    REQUIRE(seen({.group = "queue"}).empty() != has_rights);
+    REQUIRE(seen({.group = "billing"}).empty() != has_rights);
+}
+
 }  // namespace events_test

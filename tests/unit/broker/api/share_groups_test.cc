@@ -310,6 +310,18 @@ TEST_CASE("A former group coordinator does not go on deleting state") {
     REQUIRE(broker.stored() == 1);
 }
 
+TEST_CASE("A reset of a queue that its group coordinator cannot finish is not reported as done") {
+    Sharing broker;
+    const auto reset =
+        broker.offer(kafka::AlterShareGroupOffsetsRequest{"q", {{"jobs", {{0, 3}}}}}, 0);
+    broker.groups->resign(0, 1);
+    broker.pass(2s);
+    REQUIRE(Sharing::answer_of<kafka::AlterShareGroupOffsetsRequest>(*reset)->error_code != 0);
+    const auto seen = broker.call(kafka::DescribeEventsRequest{.topic = "jobs", .group = "q"});
+    REQUIRE(seen.events.size() == 1);
+    REQUIRE(seen.events[0].what.contains("it is unknown whether"));
+}
+
 TEST_CASE("Lowering share.version reports share groups, and then removes them") {
     Sharing broker;
     const auto survey = [&broker] { return broker.features.survey(kafka::Feature::share); };
