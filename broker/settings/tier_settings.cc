@@ -162,8 +162,9 @@ std::vector<Setting> bucket_settings() {
         return Setting{.name = name, .type = type, .doc = doc};
     };
     return {
-        text("millrace.bucket.url", "The bucket, as s3://BUCKET/PREFIX or file:///DIRECTORY"),
-        text("millrace.bucket.endpoint", "The http or https URL of the S3 service"),
+        text("millrace.bucket.url",
+             "The bucket, as s3://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIRECTORY"),
+        text("millrace.bucket.endpoint", "The http or https URL of the S3 or Azure Blob service"),
         text("millrace.bucket.region",
              "The region that requests are signed for; us-east-1 if unset"),
         text("millrace.bucket.path.style",
@@ -171,12 +172,13 @@ std::vector<Setting> bucket_settings() {
              T::boolean),
         text("millrace.bucket.checksum",
              "The checksum that the store verifies for each upload: crc32c, which is the default, "
-             "or md5"),
+             "or md5. A store that does not confirm a CRC-32C gets an MD5 in any case"),
         text("millrace.bucket.ssl.ca.location",
              "A PEM file with the authorities that the endpoint is verified against, in place of "
              "the system's"),
         text("millrace.bucket.credentials",
-             "Where the credentials come from: static, which is the default, file or web-identity"),
+             "Where the credentials come from: static, which is the default, file, "
+             "web-identity, container, instance, google, azure-key or azure-identity"),
         text("millrace.bucket.access.key.id", "The access key of static credentials"),
         text("millrace.bucket.secret.access.key", "The secret key of static credentials",
              T::password),
@@ -188,6 +190,21 @@ std::vector<Setting> bucket_settings() {
         text("millrace.bucket.role.arn", "The role that a web identity assumes"),
         text("millrace.bucket.web.identity.token.file", "The file with the web identity token"),
         text("millrace.bucket.sts.endpoint", "The URL of the service that exchanges that token"),
+        text("millrace.bucket.credentials.endpoint",
+             "The URL that gives the credentials container, instance, google or azure-identity"),
+        text("millrace.bucket.credentials.token.file",
+             "The file with the token for the credentials container or azure-identity"),
+        text("millrace.bucket.azure.account", "The name of Azure's storage account"),
+        text("millrace.bucket.azure.account.key", "The account's shared key", T::password),
+        text("millrace.bucket.azure.account.key.file",
+             "A file with the account's shared key. It is read again when it changes"),
+        text("millrace.bucket.azure.tenant.id", "The tenant of the credentials azure-identity"),
+        text("millrace.bucket.azure.client.id", "The client of the credentials azure-identity"),
+        text("millrace.bucket.kms.key.id", "The KMS key with which the store encrypts new objects"),
+        text("millrace.bucket.proxy",
+             "A proxy for the store, STS and Azure's authority, as http://HOST:PORT. It must "
+             "allow CONNECT"),
+        text("millrace.bucket.proxy.credentials.file", "A file with USER:PASSWORD for that proxy"),
     };
 }
 
