@@ -8,7 +8,7 @@
 
 namespace millrace::kafka {
 
-// The first four need only the bucket.
+// The first four and retire need only the bucket.
 enum class BackupAction : std::int8_t {
     list,
     verify,
@@ -17,6 +17,12 @@ enum class BackupAction : std::int8_t {
     restore,  // the whole cluster, or one topic under a new name
     confirm,  // lets retention, compaction and links go on after a restore
     resume,   // goes on with the backup after another cluster has written to it
+    plan,     // tells what a restore would do, and changes nothing
+    cancel,   // ends a running restore, and deletes the topics that it has created
+    attest,   // notes in the bucket until when the last cut has been current
+    retire,   // erases a whole backup
+    seal,     // makes the brokers refuse writes, and takes a last cut
+    unseal,
 };
 
 enum class RestoreState : std::int8_t {
@@ -27,9 +33,10 @@ enum class RestoreState : std::int8_t {
     unconfirmed,  // the cluster serves clients
     done,
     failed,
+    cancelling,  // its topics are being deleted, and then it has failed
 };
 inline constexpr std::string_view kRestoreStateNames[] = {
-    "unknown", "checking", "copying", "opening", "unconfirmed", "done", "failed"};
+    "unknown", "checking", "copying", "opening", "unconfirmed", "done", "failed", "cancelling"};
 
 constexpr std::string_view name_of(RestoreState value) {
     return kRestoreStateNames[static_cast<std::size_t>(value)];
