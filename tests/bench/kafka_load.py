@@ -172,11 +172,11 @@ def serves(port, partitions):
     return not any(code for code, _ in list_offsets(port, partitions, -1))
 
 
-def read_to_end(connection, topic, partitions):
+def read_to_end(connection, topic, partitions, partition_bytes=1 << 20, rotates=False):
     """Fetches the partitions from offset 0, with the limits of the Java consumer. Returns the bytes of the batches."""
     offsets, total = dict.fromkeys(partitions, 0), 0
     while offsets:
-        wanted = array([struct.pack(">iqi", partition, offset, 1 << 20) for partition, offset in offsets.items()])
+        wanted = array([struct.pack(">iqi", partition, offset, partition_bytes) for partition, offset in offsets.items()])
         connection.socket.sendall(frame(FETCH, 4, struct.pack(">iiiib", -1, 500, 1, 50 << 20, 0) + array([string(topic) + wanted])))
         answer = connection.large_answer()
         answer.take(">i")  # throttle time
@@ -191,6 +191,8 @@ def read_to_end(connection, topic, partitions):
             answer.at = end
             if offsets[partition] >= high_watermark:
                 del offsets[partition]
+            elif rotates and size > 0:  # the served partitions come last in the next fetch
+                offsets[partition] = offsets.pop(partition)
     return total
 
 

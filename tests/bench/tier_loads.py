@@ -3,6 +3,7 @@ import concurrent.futures
 import contextlib
 import functools
 import http.client
+import pathlib
 import shutil
 import struct
 import time
@@ -37,6 +38,7 @@ P99_WITHOUT_STORE = "p99 with the store down, to none"
 SYNC_TO_UNTIERED = "time with tiering, to that without"
 START_TO_FEWER = "start, to a tenth of the segments"
 FAILOVER_TO_FEWER = "failover, to a tenth of the segments"
+DRAWN_TO_READ = "bytes from the store, to those consumed"
 PEAK_MEMORY = "peak RSS with tiering, MiB"
 
 
@@ -246,6 +248,32 @@ def new_replica(options):
             yield {"without tiering, s": without, "without tiering, MiB copied": whole / MIB, "with tiering, s": seconds,
                    "with tiering, MiB copied": local / MIB, SYNC_TO_UNTIERED: seconds / without, PEAK_MEMORY: bed.take_peak_rss_mib(),
                    STOLEN: max(stolen, also_stolen)}
+
+
+def many_partitions(options):
+    """The bucket is a directory, so the kernel counts what the broker draws from it."""
+    def drawn():
+        return int(pathlib.Path(f"/proc/{bed.first.process.pid}/io").read_text().split()[1])
+
+    def ratio(piece):
+        bed.stop(bed.first)
+        bed.start_millis([topic])
+        bed.settle()
+        before = drawn()
+        with Connection(bed.first.port) as connection:
+            read = read_to_end(connection, topic, range(100), piece, rotates=True)
+        return (drawn() - before) / read
+
+    with contextlib.ExitStack() as stack:
+        bed = Tiered(stack, options, 1, [f"millrace.bucket.url=file://{temporary_folder(stack)}", "log.local.retention.ms=1", NO_SWEEPS])
+        (topic,) = bed.create("wide", 1, [[0]] * 100)
+        bed.send(bed.streams([topic], MESSAGES, 1, 1), SECONDS, 5, bytes_max=(200 if options.quick else 800) * MIB)
+        bed.enable_tiering(topic)
+        bed.wait_for("only the bucket has the records", lambda: all(
+            [int(file.stem) > 0 for file in folder.glob("*.log")] == [True] for folder in bed.folders_of([topic])))
+        while True:
+            ratios = {f"in pieces of {piece} KiB": ratio(piece << 10) for piece in (64, 256, 1024)}
+            yield {**ratios, DRAWN_TO_READ: max(ratios.values()), PEAK_MEMORY: bed.take_peak_rss_mib()}
 
 
 class ManySegments(Tiered):

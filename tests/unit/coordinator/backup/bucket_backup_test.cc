@@ -220,6 +220,26 @@ TEST_CASE("old snapshots are deleted, but neither the newest one nor objects of 
     REQUIRE(site.files.list("/bucket/ensembles/zoo")->size() == 3);
 }
 
+TEST_CASE("a mistyped retention that is corrected before the next round deletes no snapshot") {
+    BackedUp site;
+    site.pass(5s);
+    server::BucketOptions mistyped = settings("zoo");
+    mistyped.retention_ms = 1000;
+    const Server server(site, "/original", mistyped);
+    REQUIRE(server.status().whole_at);
+    REQUIRE(site.snapshots().size() == 3);
+    site.pass(2 * kInterval);
+    REQUIRE(site.snapshots().size() == 1);
+}
+
+TEST_CASE("no snapshot expires while the clock differs from the store's") {
+    BackedUp site;
+    site.loop.clock_verdict().hear(ClockVerdict::Witness::store, {1}, site.loop.now());
+    const Server server(site, "/original", settings("zoo"));
+    site.pass(200s);
+    REQUIRE(site.snapshots().size() == 3);
+}
+
 TEST_CASE("while the newest snapshot is damaged and cannot be replaced, nothing is deleted") {
     BackedUp site;
     site.alter(site.snapshots().back(), [](Bytes& bytes) { bytes.back() ^= std::byte{1}; });

@@ -1,0 +1,91 @@
+#include "lib/base/clock_verdict.h"
+
+namespace millrace::clock_verdict_test {
+
+using Witness = ClockVerdict::Witness;
+constexpr Duration kYear = std::chrono::days(365);
+
+struct Machine {
+    Machine() { verdict.await_coordinators(); }
+
+    WallTime time(Duration off = {}) const {
+        return {1'800'000'000'000 + to_millis(now.since_start + off)};
+    }
+    void hear(Witness witness, Duration off = {}) { verdict.hear(witness, time(off), now); }
+    void pass(Duration span) {
+        for (const Instant end = now + span; now < end; now = now + 10s) {
+            verdict.review(time(error), now);
+        }
+    }
+    std::optional<WallTime> expiry() const { return verdict.expiry_time(time(error), now); }
+
+    ClockVerdict verdict;
+    Instant now;
+    Duration error{};
+};
+
+TEST_CASE("Nothing expires before the coordinators are heard, and a small difference is no doubt") {
+    Machine machine;
+    machine.hear(Witness::store);
+    REQUIRE_FALSE(machine.expiry());
+    machine.hear(Witness::coordinators, -299s);
+    REQUIRE(machine.expiry() == machine.time());
+}
+
+TEST_CASE("One witness holds expiry for an hour, and then the earliest clock counts") {
+    const Duration off = GENERATE(as<Duration>(), kYear, -kYear, 301s);
+    const Witness witness = GENERATE(Witness::coordinators, Witness::store);
+    Machine machine;
+    machine.hear(Witness::coordinators);
+    machine.hear(witness, off);
+    machine.pass(3590s);
+    REQUIRE_FALSE(machine.expiry());
+    machine.pass(30s);
+    REQUIRE(machine.expiry() == std::min(machine.time(), machine.time(off)));
+    machine.hear(witness);
+    REQUIRE(machine.expiry() == machine.time());
+}
+
+TEST_CASE("A clock that was wrong from the start is trusted as soon as it is corrected") {
+    Machine machine;
+    machine.error = kYear;
+    machine.hear(Witness::coordinators);
+    machine.pass(60s);
+    REQUIRE_FALSE(machine.expiry());
+    machine.error = {};
+    REQUIRE(machine.expiry() == machine.time());
+}
+
+TEST_CASE("A jump of all clocks holds expiry until it is undone or has lasted an hour") {
+    Machine machine;
+    const bool is_during_stop = GENERATE(false, true);
+    if (is_during_stop) {
+        machine.verdict.recall(machine.time(), machine.now);
+    } else {
+        machine.hear(Witness::coordinators);
+        machine.pass(10s);
+    }
+    machine.error = GENERATE(as<Duration>(), kYear, -kYear);
+    machine.hear(Witness::coordinators, machine.error);
+    REQUIRE_FALSE(machine.expiry());
+    REQUIRE(machine.verdict.stamp_time(machine.time(machine.error), machine.now) >= machine.time());
+    machine.pass(3590s);
+    REQUIRE_FALSE(machine.expiry());
+    SECTION("it is undone") {
+        machine.error = {};
+        machine.hear(Witness::coordinators);
+        REQUIRE(machine.expiry() == machine.time());
+    }
+    SECTION("it lasts") {
+        machine.pass(30s);
+        REQUIRE(machine.verdict.doubt(machine.time(machine.error), machine.now).empty());
+    }
+    SECTION("another one follows") {
+        machine.error *= 2;
+        machine.hear(Witness::coordinators, machine.error);
+        machine.pass(3000s);
+        REQUIRE_FALSE(machine.expiry());
+    }
+}
+
+}  // namespace millrace::clock_verdict_test
