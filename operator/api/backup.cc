@@ -47,6 +47,10 @@ void describe_restore_fields(FieldVisitor& v, RestoreFrom& from) {
 }
 
 void describe_backup_times(FieldVisitor& v, BackupStatus& backup) {
+    v.text("keyChangedAt", backup.key_changed_at,
+           {.doc = "The time of the last change of the key. A restore to an earlier time needs the "
+                   "former key.",
+            .date_time = true});
     v.text("completeUntil", backup.complete_until,
            {.doc = "The time until which the bucket has everything. It also advances while nothing "
                    "changes.",
@@ -72,6 +76,45 @@ void describe_restore_outcome(FieldVisitor& v, RestoreStatus& restore) {
            {.doc = "Why the restore has failed or was ignored, or what it waits for.",
             .length_max = kRestoreTextMax});
     v.text("attempt", restore.attempt, {.doc = "A hash of the spec that was last tried."});
+    v.text("request", restore.request,
+           {.doc = "The spec.restoreFrom that was carried out on this data, in short.",
+            .length_max = kRestoreTextMax});
+}
+
+void describe_restore_options(FieldVisitor& v, RestoreFrom& from) {
+    v.text_list("excludeTopics", from.excluded_topics,
+                {.doc = "The names of topics that are not restored.", .items_max = 1024},
+                {.doc = ""});
+    v.boolean("skipDamaged", from.skips_damage,
+              "Whether the records of damaged objects are left out. Defaults to false.", false);
+    v.boolean("withoutKey", from.skips_secrets,
+              "Whether all that the backup's key encrypts is left out, such as users and ACLs, so "
+              "that any key is accepted. Defaults to false.",
+              false);
+    v.boolean("readOnly", from.is_read_only,
+              "Whether the restore writes nothing to the backup, and copies tiered segments in "
+              "place of pinning them. Defaults to false.",
+              false);
+}
+
+void describe_backup_evidence(FieldVisitor& v, BackupStatus& backup) {
+    const auto time = [&v](const char* name, std::string& value, const char* doc) {
+        v.text(name, value, {.doc = doc, .date_time = true});
+    };
+    time("restorableFrom", backup.restorable_from,
+         "The earliest time that the controller has found restorable with the present key.");
+    time("restorableUntil", backup.restorable_until, "The latest such time.");
+    time("verifiedAt", backup.verified_at,
+         "The time of the last check that the backup has passed.");
+    v.text("keyFingerprint", backup.key_fingerprint,
+           {.doc = "The fingerprint of the present key."});
+    v.begin_object("seal", {.doc = "The last cut of a cluster that stops."});
+    time("askedAt", backup.seal.asked_at, "When the brokers were last asked to refuse writes.");
+    v.text("ticket", backup.seal.ticket, {.doc = "The ticket of that request, while it runs."});
+    v.text(
+        "outcome", backup.seal.outcome,
+        {.doc = "Whether the backup has all records, or why not.", .length_max = kRestoreTextMax});
+    v.end_object();
 }
 
 }  // namespace
@@ -83,8 +126,8 @@ void describe_cluster_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from)
                            "since the last one. Defaults to 10.");
     v.end_object();
     v.begin_object("restoreFrom",
-                   {.doc = "The backup in spec.bucket from which a new cluster starts. It has no "
-                           "effect on a cluster that has data, and can be removed afterwards.",
+                   {.doc = "The backup in spec.bucket from which a new cluster starts. It can be "
+                           "removed afterwards. With other data, the cluster reports Stalled.",
                     .rules = {{"!has(self.time) || !has(self.cut)", "set either time or cut"}}});
     v.text("clusterId", from.source,
            {.doc = "The status.clusterId of the cluster that was backed up.",
@@ -102,6 +145,7 @@ void describe_cluster_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from)
               "Whether only the names and sizes of the objects are checked before the restore "
               "begins, and not their contents. Defaults to false.",
               false);
+    describe_restore_options(v, from);
     v.text(
         "confirmedFor", from.confirmed_for,
         {.doc = "The status.clusterId of this cluster. It lets retention, compaction and links go "
@@ -120,6 +164,7 @@ void describe_cluster_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatu
     figure("lastCut", backup.last_cut, "The number of the last cut that has missed no partition.");
     v.text("lastCutTime", backup.last_time, {.doc = "The time of that cut.", .date_time = true});
     describe_backup_times(v, backup);
+    describe_backup_evidence(v, backup);
     v.end_object();
     v.begin_object("restore", {.doc = "The state of spec.restoreFrom."});
     describe_restore_phase(
@@ -139,7 +184,7 @@ void describe_cluster_backup(FieldVisitor& v, BackupStatus& backup, RestoreStatu
            {.doc = "The time of these figures. They are refreshed every five seconds.",
             .date_time = true});
     v.text_list("report", restore.report,
-                {.doc = "What was restored and aborted, and what clients should do.",
+                {.doc = "The plan of the restore, what was aborted, and what clients should do.",
                  .items_max = kRestoreReportMax},
                 {.doc = "", .length_max = kRestoreTextMax});
     v.end_object();
@@ -152,8 +197,8 @@ void describe_ensemble_backup(FieldVisitor& v, Backup& backup, RestoreFrom& from
                            "The number of seconds between two snapshots. Defaults to 3600.");
     v.end_object();
     v.begin_object("restoreFrom",
-                   {.doc = "The backup in spec.bucket from which a new ensemble starts. It has no "
-                           "effect on an ensemble that has data, and can be removed afterwards."});
+                   {.doc = "The backup in spec.bucket from which a new ensemble starts. It can be "
+                           "removed afterwards. With other data, the ensemble reports Stalled."});
     v.text("name", from.source,
            {.doc = "The status.backup.name of the ensemble that was backed up.",
             .pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]*$",

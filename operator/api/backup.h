@@ -31,8 +31,19 @@ struct RestoreFrom {
     bool allows_partial = false;
     bool is_quick = false;
     std::string confirmed_for{};  // the id of the restored cluster
+    std::vector<std::string> excluded_topics{};
+    bool skips_damage = false;
+    bool skips_secrets = false;
+    bool is_read_only = false;
 
     bool is_set() const { return !source.empty(); }
+};
+
+// The last cut of a cluster that stops.
+struct SealStatus {
+    std::string asked_at{};  // when the brokers were last asked to refuse writes
+    std::string ticket{};
+    std::string outcome{};  // empty: the stop still waits for the cut
 };
 
 // All times are RFC 3339, and empty if they are unknown.
@@ -42,6 +53,13 @@ struct BackupStatus {
     std::optional<std::int64_t> last_cut{};
     std::string last_time{};  // of the last whole cut, or of the last snapshot
     std::string checked_at{};
+    std::string key_changed_at{};
+    // An ensemble has none of the rest.
+    std::string restorable_from{};
+    std::string restorable_until{};
+    std::string verified_at{};
+    std::string key_fingerprint{};
+    SealStatus seal{};
 };
 
 enum class RestorePhase : std::uint8_t {
@@ -75,6 +93,7 @@ struct RestoreStatus {
     std::string time{};
     std::string problem{};
     std::string attempt{};  // identifies the spec that was tried
+    std::string request{};  // what was asked for by the restore that this data comes from
     // An ensemble has none of the rest.
     std::string ticket{};  // of an order that the controller has not decided on yet
     std::optional<std::int64_t> id{};

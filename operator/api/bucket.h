@@ -10,6 +10,17 @@ namespace millrace::kube_operator::api {
 // names the value, which fits only that one change.
 inline constexpr std::string_view kAnnotationConfirmBucket = "millrace.dev/confirm-bucket";
 
+// The cloud's own way to give a pod credentials.
+struct BucketIdentity {
+    std::string type{};
+    std::string service_account{};
+    std::string endpoint{};
+    std::string tenant_id{};
+    std::string client_id{};
+
+    bool operator==(const BucketIdentity&) const = default;
+};
+
 // An empty text means the default.
 struct Bucket {
     std::string url{};
@@ -25,9 +36,22 @@ struct Bucket {
     std::string service_account{};
     std::string role_arn{};
     std::string sts_endpoint{};
+    std::string session_token_entry{};
+    std::string account_key_entry{};
+    std::string azure_account{};
+    BucketIdentity identity{};
+    std::string kms_key_id{};
+    std::string proxy{};
+    std::string proxy_secret{};
 
     bool is_set() const { return !url.empty(); }
-    bool needs_secrets() const { return !keys_secret.empty() || !trusted_secret.empty(); }
+    bool is_azure() const { return url.starts_with("az:"); }
+    bool needs_secrets() const {
+        return !keys_secret.empty() || !trusted_secret.empty() || !proxy_secret.empty();
+    }
+    const std::string& pod_account() const {
+        return service_account.empty() ? identity.service_account : service_account;
+    }
     bool operator==(const Bucket&) const = default;
 };
 

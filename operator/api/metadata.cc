@@ -21,7 +21,7 @@ void describe(FieldVisitor& visitor, std::vector<Condition>& conditions) {
     visitor.objects(
         "conditions", conditions,
         {.doc = "The latest observations of the resource's state.",
-         .items_max = 16,
+         .items_max = 24,
          .map_keys = {"type"}},
         [](FieldVisitor& v, Condition& c) {
             v.text("type", c.type,

@@ -31,7 +31,12 @@ void poll_backup_command(const std::shared_ptr<TopicLink>& link,
                   .is_passing = code == kafka::ErrorCode::none ||
                                 code == kafka::ErrorCode::request_timed_out});
         } else if (response->ticket == 0 || polls_left == 0) {
-            then({.id = response->restore_id, .ticket = response->ticket});
+            then({.id = response->restore_id,
+                  .ticket = response->ticket,
+                  .whole_cut =
+                      response->cut.is_whole ? known_number(response->cut.number) : std::nullopt,
+                  .cut_time = WallTime{response->cut.time_ms},
+                  .notes = response->notes});
         } else {
             next.ticket = response->ticket;
             poll_backup_command(link, next, polls_left - 1, std::move(then));
@@ -52,7 +57,16 @@ BackupView backup_view_of(const kafka::DescribeBackupResponse& response) {
                     .first_missed = response.missed.empty() ? "" : response.missed.front(),
                     .problem = response.problem,
                     .has_conflict = response.has_conflict,
-                    .is_closed = response.is_closed};
+                    .is_closed = response.is_closed,
+                    .knows_plans = response.knows_plans,
+                    .is_unwritten = response.has_written == 0,
+                    .is_unrestorable = response.is_unrestorable,
+                    .check_period_ms = known_number(response.check_period_ms),
+                    .restorable_from = known_time(response.restorable_from_ms),
+                    .restorable_until = known_time(response.restorable_until_ms),
+                    .verified_at = known_time(response.verified_at_ms),
+                    .key_fingerprint = response.key_fingerprint,
+                    .warnings = response.warnings};
     for (const auto& restore : response.restores) {
         if (restore.topic.empty() && (!view.restore || restore.id > view.restore->id)) {
             view.restore = {.id = restore.id,
@@ -114,6 +128,10 @@ kafka::RunBackupCommandRequest restore_request(const api::RestoreFrom& from) {
     request.time_ms = api::parse_time(from.time).value_or(WallTime{-1}).millis;
     request.allows_partial = from.allows_partial;
     request.is_quick = from.is_quick;
+    request.excluded = from.excluded_topics;
+    request.skips_damage = from.skips_damage;
+    request.skips_secrets = from.skips_secrets;
+    request.is_read_only = from.is_read_only;
     return request;
 }
 

@@ -63,7 +63,8 @@ class Round : public std::enable_shared_from_this<Round> {
         x_open = 1 + requests.settings.size() + requests.drains.size() + (requests.cordon ? 1 : 0) +
                  (requests.elects_leaders ? 1 : 0) + (requests.features ? 1 : 0) +
                  (requests.defaults.empty() ? 0 : 1) + requests.hold_resets.size() +
-                 (requests.restore ? 1 : 0) + (requests.confirms_restore ? 1 : 0);
+                 (requests.restore ? 1 : 0) + (requests.confirms_restore ? 1 : 0) +
+                 (requests.backup_action ? 1 : 0);
         for (const auto& [id, change] : requests.settings) {
             alter(id, change);
         }
@@ -91,6 +92,9 @@ class Round : public std::enable_shared_from_this<Round> {
         }
         if (requests.confirms_restore) {
             confirm_restore();
+        }
+        if (requests.backup_action) {
+            act_on_backup(*requests.backup_action, requests.backup_ticket);
         }
         end_one({});
     }
@@ -176,6 +180,16 @@ class Round : public std::enable_shared_from_this<Round> {
         request.action = static_cast<std::int8_t>(kafka::BackupAction::confirm);
         run_backup_command(x_link, request, [self = shared_from_this()](const auto& answer) {
             self->x_answers.confirmation = answer.refusal;
+            self->end_one({});
+        });
+    }
+
+    void act_on_backup(kafka::BackupAction action, std::int64_t ticket) {
+        kafka::RunBackupCommandRequest request;
+        request.action = static_cast<std::int8_t>(action);
+        request.ticket = ticket;
+        run_backup_command(x_link, request, [self = shared_from_this()](const auto& answer) {
+            self->x_answers.backup_action = answer;
             self->end_one({});
         });
     }

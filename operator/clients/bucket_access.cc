@@ -32,6 +32,33 @@ Result<std::string> quoted_key(const Secrets& secrets, const std::string& secret
     return fmt::format("{0}{1}{0}", quote, key);
 }
 
+Result<std::string> shared_credentials(const api::Bucket& bucket, const Secrets& secrets) {
+    constexpr const char* kToken = "AWS_SESSION_TOKEN";
+    const auto key = [&](const std::string& entry, std::string_view preset) {
+        return quoted_key(secrets, bucket.keys_secret, entry.empty() ? preset : entry);
+    };
+    const std::string id = TRY(key(bucket.key_id_entry, "AWS_ACCESS_KEY_ID"));
+    const std::string secret = TRY(key(bucket.secret_key_entry, "AWS_SECRET_ACCESS_KEY"));
+    std::string file =
+        fmt::format("[default]\naws_access_key_id = {}\naws_secret_access_key = {}\n", id, secret);
+    if (!bucket.session_token_entry.empty() ||
+        !trim_text(secrets.at(bucket.keys_secret).entry(kToken), " \t\r\n").empty()) {
+        const std::string token = TRY(key(bucket.session_token_entry, kToken));
+        file += fmt::format("aws_session_token = {}\n", token);
+    }
+    return file;
+}
+
+Result<std::string> line_in(const Secrets& secrets, const std::string& secret,
+                            std::string_view entry) {
+    const std::string stored = TRY(entry_in(secrets, secret, entry));
+    const std::string_view line = trim_text(stored, "\r\n");
+    if (line.empty() || line.contains('\n')) {
+        return fail(Errc::malformed, fmt::format("Secret {}: {} must be one line", secret, entry));
+    }
+    return std::string(line);
+}
+
 // The entries that the copy is to have. It also sets the problem of the backup's key.
 Result<SecretEntries> wanted_bucket_copy(const BucketNeeds& needs, const Secrets& secrets,
                                          const Secret& before, std::string& key_problem) {
@@ -53,6 +80,9 @@ Result<SecretEntries> wanted_bucket_copy(const BucketNeeds& needs, const Secrets
         if (entry.first == key_entry ? keeps_key : std::ranges::any_of(needs.files, reads)) {
             entries.insert(entry);
         }
+    }
+    if (needs.may_have_backup) {
+        keep_replaced_keys(before, needs.now, entries);
     }
     return entries;
 }
@@ -104,8 +134,10 @@ Result<BucketAccess> bucket_access_of(const BucketNeeds& needs, const Result<Sec
         return fail(entries.error());
     }
     access.problem = entries ? "" : entries.error().message;
-    const std::string key =
-        value_or(entries ? *entries : cached.entries, std::string(resources::kBackupKeyEntry), "");
+    const SecretEntries& copy = entries ? *entries : cached.entries;
+    const std::string key = value_or(copy, std::string(resources::kBackupKeyEntry), "");
+    const std::string replaced = value_or(copy, std::string(resources::kReplacedKeysEntry), "");
+    access.key.changed_at = api::parse_time(replaced.substr(0, replaced.find(' ')));
     if (key.empty()) {
         if (needs.key.is_set() && !entries) {
             access.key.problem = "spec.bucket: " + access.problem;
@@ -123,15 +155,16 @@ Result<BucketAccess> bucket_access_of(const BucketNeeds& needs, const Result<Sec
 template <class Input, class Resource>
 BucketNeeds needs_of(const Input& input, const Resource& resource, resources::Role role) {
     const auto& status = resource.status;
-    BucketNeeds needs{
-        .owner = resource.metadata,
-        .role = role,
-        .bucket = resource.spec.bucket,
-        .key = reconcile::wanted_backup_key(resource.spec.backup, resource.spec.restore_from,
-                                            status.restore),
-        .may_use_former_key = status.observed_generation != resource.metadata.generation ||
-                              status.rollout.phase != "Idle" ||
-                              reconcile::is_restoring(status.restore)};
+    BucketNeeds needs{.owner = resource.metadata,
+                      .role = role,
+                      .bucket = resource.spec.bucket,
+                      .key = reconcile::wanted_backup_key(
+                          resource.spec.backup, resource.spec.restore_from, status.restore),
+                      .may_use_former_key =
+                          status.observed_generation != resource.metadata.generation ||
+                          status.rollout.phase != "Idle" || reconcile::is_restoring(status.restore),
+                      .may_have_backup = !reconcile::is_restore_pending(status.restore),
+                      .now = input.environment.now};
     for (const auto& [node, file] : input.known.stored_settings) {
         needs.files.push_back(file);
     }
@@ -149,16 +182,34 @@ Result<SecretEntries> bucket_entries(const api::Bucket& bucket, const Secrets& s
         entries[std::string(resources::kBucketCaEntry)] =
             TRY(trusted_in(secrets, bucket.trusted_secret, bucket.trusted_entry));
     }
-    if (!bucket.keys_secret.empty()) {
-        const auto key = [&](const std::string& entry, std::string_view preset) {
-            return quoted_key(secrets, bucket.keys_secret, entry.empty() ? preset : entry);
-        };
-        const std::string id = TRY(key(bucket.key_id_entry, "AWS_ACCESS_KEY_ID"));
-        const std::string secret = TRY(key(bucket.secret_key_entry, "AWS_SECRET_ACCESS_KEY"));
-        entries[std::string(resources::kBucketKeysEntry)] = fmt::format(
-            "[default]\naws_access_key_id = {}\naws_secret_access_key = {}\n", id, secret);
+    if (!bucket.keys_secret.empty() && bucket.is_azure()) {
+        const std::string& named = bucket.account_key_entry;
+        entries[std::string(resources::kBucketAccountKeyEntry)] =
+            TRY(line_in(secrets, bucket.keys_secret, named.empty() ? "AZURE_STORAGE_KEY" : named));
+    } else if (!bucket.keys_secret.empty()) {
+        entries[std::string(resources::kBucketKeysEntry)] =
+            TRY(shared_credentials(bucket, secrets));
+    }
+    if (!bucket.proxy_secret.empty()) {
+        const std::string user = TRY(line_in(secrets, bucket.proxy_secret, "username"));
+        const std::string password = TRY(line_in(secrets, bucket.proxy_secret, "password"));
+        entries[std::string(resources::kBucketProxyEntry)] = user + ":" + password;
     }
     return entries;
+}
+
+void keep_replaced_keys(const Secret& before, WallTime now, SecretEntries& entries) {
+    constexpr std::size_t kBytesMax = 65'536;
+    const std::string former = before.entry(resources::kBackupKeyEntry);
+    const std::string key = value_or(entries, std::string(resources::kBackupKeyEntry), "");
+    std::string lines = before.entry(resources::kReplacedKeysEntry);
+    if (!former.empty() && former != key) {
+        lines = fmt::format("{} {}\n{}", to_iso8601(now), former, lines);
+        lines.resize(lines.rfind('\n', kBytesMax) + 1);
+    }
+    if (!key.empty() && !lines.empty()) {
+        entries[std::string(resources::kReplacedKeysEntry)] = lines;
+    }
 }
 
 // Brokers read it from a variable, in which a backslash and "${" have a meaning.
@@ -197,7 +248,7 @@ void load_bucket_access(PkiContext& context, const OwnKey& own_key, BucketNeeds 
         return;
     }
     std::set<std::string> names{needs.bucket.keys_secret, needs.bucket.trusted_secret,
-                                needs.key.secret, copy.name};
+                                needs.bucket.proxy_secret, needs.key.secret, copy.name};
     names.erase("");
     read_secrets(context, copy.name_space, {names.begin(), names.end()},
                  [&own_key, object, needs = std::move(needs),

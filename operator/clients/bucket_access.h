@@ -12,6 +12,9 @@ namespace millrace::kube_operator::server {
 Result<SecretEntries> bucket_entries(const api::Bucket& bucket, const Secrets& secrets);
 // The key without the white space around it. The errors are the same.
 Result<std::string> backup_key_in(const api::BackupKey& key, const Secrets& secrets);
+// Sets resources::kReplacedKeysEntry. When a Secret is generated again, the copy may be the only
+// place that has the key of the earlier cuts.
+void keep_replaced_keys(const Secret& before, WallTime now, SecretEntries& entries);
 
 struct BucketNeeds {
     api::Metadata owner{};
@@ -21,6 +24,8 @@ struct BucketNeeds {
     bool may_use_former_key = false;   // a pod may need it, although no stored file says so
     std::vector<std::string> files{};  // the stored settings of the nodes
     std::string forbidden_secret{};    // it has the operator's key; empty: none in this namespace
+    bool may_have_backup = false;      // a key that is replaced may have encrypted something
+    WallTime now{};
 };
 BucketNeeds bucket_needs(const reconcile::ClusterInput& input, const api::Bucket& bucket);
 BucketNeeds bucket_needs(const reconcile::EnsembleInput& input);

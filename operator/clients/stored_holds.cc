@@ -21,11 +21,11 @@ std::optional<std::string> without_release(BytesView data) {
 }
 
 // One session. Its timer keeps it alive, so that no callback of its client destroys it.
-class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
+class StartCheck : public std::enable_shared_from_this<StartCheck> {
  public:
-    ReleaseRemoval(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
-                   const TopicWatches::Access& access, std::unique_ptr<runtime::Network> secure,
-                   std::move_only_function<void(Status)> then)
+    StartCheck(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+               const TopicWatches::Access& access, std::unique_ptr<runtime::Network> secure,
+               std::move_only_function<void(Status)> then)
         : x_loop(runtime.loop),
           x_then(std::move(then)),
           x_login(login_of(access)),
@@ -33,11 +33,20 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
           x_client(runtime.loop, x_secure ? *x_secure : runtime.network,
                    {.servers = coordinators, .login = x_login.get()}, [](zk::SessionEvent) {}) {}
 
-    void start(const reconcile::NodeIds& brokers) {
-        constexpr Duration kPatience = 3s;
-        finish_after(kPatience);
-        x_open = brokers.size() + 1;
-        x_client.start();
+    void refuse_topics() {
+        start(1);
+        const std::string path = "/brokers/topics";
+        x_client.get_children(
+            path, nullptr, [this, path](const zk::Answer<zk::NodeChildren>& found) {
+                if (found.ok() && !found.value.names.empty()) {
+                    x_result = fail(Errc::conflict, "the chroot has topics");
+                }
+                end_one(path, found.ok() || found.error == zk::ErrorCode::no_node);
+            });
+    }
+
+    void remove_releases(const reconcile::NodeIds& brokers) {
+        start(brokers.size() + 1);
         read("/config/brokers/<default>");
         for (const std::int64_t id : brokers) {
             read(fmt::format("/config/brokers/{}", id));
@@ -45,6 +54,13 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
     }
 
  private:
+    void start(std::size_t znodes) {
+        constexpr Duration kPatience = 3s;
+        finish_after(kPatience);
+        x_open = znodes;
+        x_client.start();
+    }
+
     void finish_after(Duration delay) {
         const runtime::TimerId former = x_timer;
         x_timer = x_loop.run_after(delay, [self = shared_from_this()] {
@@ -89,19 +105,36 @@ class ReleaseRemoval : public std::enable_shared_from_this<ReleaseRemoval> {
     zk::Client x_client;
 };
 
+// Null if it has failed already.
+std::shared_ptr<StartCheck> new_start_check(const runtime::Runtime& runtime,
+                                            const zk::ConnectString& coordinators,
+                                            const TopicWatches::Access& access,
+                                            std::move_only_function<void(Status)> then) {
+    auto secure = secure_network(runtime, access.tls, access.checks_names);
+    if (!secure) {
+        then(fail(secure.error()));
+        return nullptr;
+    }
+    return std::make_shared<StartCheck>(runtime, coordinators, access, std::move(*secure),
+                                        std::move(then));
+}
+
 }  // namespace
 
 void remove_stored_releases(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
                             const TopicWatches::Access& access, const reconcile::NodeIds& brokers,
                             std::move_only_function<void(Status)> then) {
-    auto secure = secure_network(runtime, access.tls, access.checks_names);
-    if (!secure) {
-        then(fail(secure.error()));
-        return;
+    if (const auto check = new_start_check(runtime, coordinators, access, std::move(then))) {
+        check->remove_releases(brokers);
     }
-    std::make_shared<ReleaseRemoval>(runtime, coordinators, access, std::move(*secure),
-                                     std::move(then))
-        ->start(brokers);
+}
+
+void check_chroot_is_empty(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+                           const TopicWatches::Access& access,
+                           std::move_only_function<void(Status)> then) {
+    if (const auto check = new_start_check(runtime, coordinators, access, std::move(then))) {
+        check->refuse_topics();
+    }
 }
 
 }  // namespace millrace::kube_operator::server

@@ -1,5 +1,5 @@
-// Removes overrides of millrace.retention.hold from the coordinators before brokers start. A backup
-// contains the override that ended an earlier hold, and it would beat the brokers' files.
+// What is done at the coordinators before restored brokers start. A copy of the volumes contains the
+// override of millrace.retention.hold that ended an earlier hold, which would beat the brokers' files.
 #pragma once
 
 #include <functional>
@@ -13,5 +13,10 @@ namespace millrace::kube_operator::server {
 void remove_stored_releases(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
                             const TopicWatches::Access& access, const reconcile::NodeIds& brokers,
                             std::move_only_function<void(Status)> then);
+
+// Errors: conflict if the chroot has topics, and others if that is not known within a few seconds.
+void check_chroot_is_empty(const runtime::Runtime& runtime, const zk::ConnectString& coordinators,
+                           const TopicWatches::Access& access,
+                           std::move_only_function<void(Status)> then);
 
 }  // namespace millrace::kube_operator::server

@@ -141,9 +141,9 @@ struct Node {
     std::vector<Port> ports;
     bool mounts_certificates = false;  // its Secret, at kCertificatesPath
     TlsStep tls = TlsStep::off;
-    std::string coordinator_secret;     // with which a broker calls its coordinators; empty: none
-    bool mounts_bucket_secret = false;  // bucket_secret_name(), at kBucketSecretPath
-    bool mounts_bucket_token = false;   // of its service account, at kBucketTokenPath
+    std::string coordinator_secret;       // with which a broker calls its coordinators; empty: none
+    bool mounts_bucket_secret = false;    // bucket_secret_name(), at kBucketSecretPath
+    std::string bucket_token_audience{};  // of the token at kBucketTokenPath; empty: it gets none
     // Identifies the password.encoder.secret in encoder_secret_name(); empty: it gets none.
     std::string encoder_version{};
     // Identifies the kBackupKeyEntry in bucket_secret_name(); empty: it gets none.
@@ -189,6 +189,10 @@ inline constexpr const char* kEncoderEntry = "secret";
 // The Secret with the keys and the CA for the bucket of a cluster or an ensemble, and its entries.
 std::string bucket_secret_name(std::string_view cluster, Role role);
 inline constexpr std::string_view kBucketKeysEntry = "credentials";
+inline constexpr std::string_view kBucketAccountKeyEntry = "account-key";
+inline constexpr std::string_view kBucketProxyEntry = "proxy";
+// Lines of a time and the key of the backup that was replaced then, newest first. No node reads it.
+inline constexpr std::string_view kReplacedKeysEntry = "replaced-keys";
 inline constexpr std::string_view kBucketCaEntry = "ca.crt";
 inline constexpr std::string_view kBackupKeyEntry = "backup-key";
 

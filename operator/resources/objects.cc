@@ -68,6 +68,12 @@ json container_arguments(const Node& node) {
         arguments.push_back("--override");
         arguments.push_back("millrace.restore.expected=true");
     }
+    // It only labels the backup in `millrace backup list`, so it is not in the settings hash.
+    if (node.role == Role::broker && !node.backup_key_version.empty()) {
+        arguments.push_back("--override");
+        arguments.push_back(
+            fmt::format("millrace.backup.name={}/{}", node.namespace_name, node.cluster));
+    }
     for (const std::string& listener : node.certified_listeners) {
         arguments.push_back("--override");
         arguments.push_back(certificate_wait_setting(listener));
@@ -149,12 +155,10 @@ void mount_secret(std::string_view volume, const std::string& secret, std::strin
         {{"name", volume}, {"mountPath", path}, {"readOnly", true}});
 }
 
-// The audience is no setting: a token for the API server would give the rights of any service
-// account in the namespace to whoever may edit the KafkaCluster.
-void mount_bucket_token(json& spec) {
+void mount_bucket_token(const std::string& audience, json& spec) {
     constexpr const char* kVolume = "millrace-token";
     const json source = {
-        {"serviceAccountToken", {{"audience", "sts.amazonaws.com"}, {"path", kBucketTokenFile}}}};
+        {"serviceAccountToken", {{"audience", audience}, {"path", kBucketTokenFile}}}};
     spec["volumes"].push_back(
         {{"name", kVolume}, {"projected", {{"sources", json::array({source})}}}});
     spec["containers"][0]["volumeMounts"].push_back(
@@ -355,8 +359,8 @@ std::string pod(const Node& node) {
         mount_secret("millrace-bucket", bucket_secret_name(node.cluster, node.role),
                      kBucketSecretPath, spec);
     }
-    if (node.mounts_bucket_token) {
-        mount_bucket_token(spec);
+    if (!node.bucket_token_audience.empty()) {
+        mount_bucket_token(node.bucket_token_audience, spec);
     }
     mount_volumes(node, spec);
     mount_existing_claims(node, spec);

@@ -13,6 +13,7 @@
 #include "operator/pki/node_keys.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
+#include "operator/reconcile/cluster/empty_start.h"
 #include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/listener_services.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -135,6 +136,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         reconcile::screen_specs(x_input);
         reconcile::recall_state(x_input);
         reconcile::screen_restore(x_input);
+        reconcile::screen_empty_start(x_input);
         x_input.state_owner = state_owner(caches, *x_object, cluster);
         x_input.ensemble = find_resource<api::CoordinatorEnsemble>(
             caches, "CoordinatorEnsemble", {x_name.name_space, cluster.spec.ensemble});
@@ -189,7 +191,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     // Reads the Secrets that spec.coordinator refers to. A cluster that is paused or terminating
     // skips this step and the next six.
     void load_secrets() {
-        if (x_input.cluster.spec.paused || x_input.cluster.metadata.deleting()) {
+        if (is_left_alone()) {
             probe_brokers();
             return;
         }
@@ -204,24 +206,20 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
                             self->x_input.access_problem =
                                 "spec.coordinator: " + actions.error().message;
                         }
-                        self->load_bucket();
+                        self->examine_chroot();
                     });
     }
 
-    // Reads the Secrets of the bucket that the brokers are to get, and the key of the backup.
-    void load_bucket() {
-        x_loaded_bucket = reconcile::choose_bucket(x_input).in_effect;
-        load_bucket_access(x_world, x_world.key, bucket_needs(x_input, x_loaded_bucket),
-                           [self = shared_from_this()](Result<BucketAccess> access) {
-                               if (!access) {
-                                   self->requeue();
-                                   return;
-                               }
-                               self->x_bucket_actions = std::move(access->actions);
-                               self->x_input.bucket_problem = std::move(access->problem);
-                               self->x_input.backup_key = std::move(access->key);
-                               self->read_routes();
-                           });
+    // Looks for the metadata of an earlier cluster, before brokers start empty for a restore.
+    void examine_chroot() {
+        const auto servers = coordinators_of(x_world, x_input.cluster);
+        const bool can_ask = x_input.chroot_obstacle && servers;
+        const auto access = can_ask ? watch_access(x_world.caches, x_input.cluster) : std::nullopt;
+        const auto take = [self = shared_from_this()](const Status& checked) {
+            reconcile::choose_chroot(checked, self->x_input);
+            self->read_routes();
+        };
+        access ? check_chroot_is_empty(x_world.runtime, *servers, *access, take) : read_routes();
     }
 
     // Lists the Ingresses and other routes, if the cluster has any.
@@ -303,22 +301,42 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         });
     }
 
-    // Asks each running pod for its status, and applies the plan if it needs no other answers.
+    // Asks each running pod for its status.
     void probe_brokers() {
         ask_nodes(x_world, x_name, resources::Role::broker, x_input.pods, x_input.known,
                   [self = shared_from_this()](const NodeProbe::Answers& answers) {
                       for (const auto& [host, answer] : answers) {
                           self->x_input.reports.push_back(read_broker_report(*answer));
                       }
-                      ClusterPlan plan = self->make_plan();
-                      if (plan.risk_questions.empty() && plan.requests.empty() &&
-                          plan.held_starts.empty()) {
-                          self->apply(std::move(plan));
-                          return;
-                      }
-                      self->x_risk_questions = std::move(plan.risk_questions);
-                      self->prepare_held_starts(plan);
+                      self->is_left_alone() ? self->plan_first() : self->load_bucket();
                   });
+    }
+
+    // Reads the Secrets of the bucket that the brokers are to get, and the key of the backup.
+    void load_bucket() {
+        const api::Bucket bucket = reconcile::choose_bucket(x_input).in_effect;
+        load_bucket_access(x_world, x_world.key, bucket_needs(x_input, bucket),
+                           [self = shared_from_this()](Result<BucketAccess> access) {
+                               if (!access) {
+                                   self->requeue();
+                                   return;
+                               }
+                               self->x_bucket_actions = std::move(access->actions);
+                               self->x_input.bucket_problem = std::move(access->problem);
+                               self->x_input.backup_key = std::move(access->key);
+                               self->plan_first();
+                           });
+    }
+
+    // Applies the plan if it needs no other answers.
+    void plan_first() {
+        ClusterPlan plan = make_plan();
+        if (plan.risk_questions.empty() && plan.requests.empty() && plan.held_starts.empty()) {
+            apply(std::move(plan));
+            return;
+        }
+        x_risk_questions = std::move(plan.risk_questions);
+        prepare_held_starts(plan);
     }
 
     // Removes what would switch the hold off in the brokers that are about to start.
@@ -444,11 +462,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
                               std::back_inserter(actions));
         }
         actions.insert(actions.begin(), x_access_actions.begin(), x_access_actions.end());
-        // The brokers' reports may have shown since that they must keep their bucket, and its keys.
-        if (!x_bucket_actions.empty() &&
-            reconcile::choose_bucket(x_input).in_effect == x_loaded_bucket) {
-            actions.insert(actions.begin(), x_bucket_actions.begin(), x_bucket_actions.end());
-        }
+        actions.insert(actions.begin(), x_bucket_actions.begin(), x_bucket_actions.end());
         for (std::string& route : plan.routes) {
             if (!x_world.applier.is_applied(route, x_routes)) {
                 actions.emplace_back(reconcile::ApplyObject{std::move(route)});
@@ -477,6 +491,9 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         return writes;
     }
 
+    bool is_left_alone() const {
+        return x_input.cluster.spec.paused || x_input.cluster.metadata.deleting();
+    }
     void requeue() { x_done({{}, reconcile::kWhileUnsettled}); }
 
     World& x_world;
@@ -488,7 +505,6 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     std::optional<ClusterCertificates> x_certificates;  // private keys stay out of the plan
     std::string x_awaited_keys;
     std::vector<reconcile::Action> x_access_actions;
-    api::Bucket x_loaded_bucket;
     std::vector<reconcile::Action> x_bucket_actions;
     std::vector<kube::JsonPtr> x_routes;
     std::vector<reconcile::NodeIds> x_risk_questions;  // not answered yet

@@ -351,6 +351,29 @@ reconcile::ServiceView read_service(const json& service) {
     return view;
 }
 
+namespace {
+
+void read_storage_troubles(const json& answer, reconcile::BrokerReport& report) {
+    report.damaged_segments = kube::number_at(answer, {"damagedSegments"});
+    report.logs_set_aside = kube::number_at(answer, {"logsSetAside"});
+    report.awaiting_replicas = kube::number_at(answer, {"partitionsAwaitingReplicas"});
+    report.knows_cloud_buckets = kube::flag_at(answer, {"knowsCloudBuckets"});
+    report.bucket_problem = text_at(answer, {"bucket", "problem"});
+    for (const json& warning : value_at(answer, {"bucket", "warnings"})) {
+        report.bucket_warnings +=
+            (report.bucket_warnings.empty() ? "" : "; ") + text_at(warning, {});
+    }
+    if (const json& all = value_at(answer, {"tier", "problems"}); all.is_array() && !all.empty()) {
+        report.tier_problem =
+            fmt::format("{}-{}: {}", text_at(all[0], {"topic"}),
+                        kube::number_at(all[0], {"partition"}), text_at(all[0], {"message"}));
+    }
+    report.has_tiered_nothing = kube::flag_at(answer, {"bucket", "isUnused"});
+    report.expiry_hold = text_at(answer, {"expiryHeld"});
+}
+
+}  // namespace
+
 reconcile::BrokerReport read_broker_report(const json& answer) {
     reconcile::BrokerReport report;
     report.broker_id = kube::number_at(answer, {"brokerId"}, -1);
@@ -394,6 +417,7 @@ reconcile::BrokerReport read_broker_report(const json& answer) {
     };
     report.full_directories = paths("fullDirectories");
     report.hanging_directories = paths("hangingDirectories");
+    read_storage_troubles(answer, report);
     if (const json& hold = value_at(answer, {"retentionHold"}); hold.is_object()) {
         const auto figure = [&hold](std::string_view name) {
             const std::int64_t bytes = kube::number_at(hold, {name}, -1);

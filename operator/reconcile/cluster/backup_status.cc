@@ -1,6 +1,7 @@
 #include "operator/reconcile/cluster/backup_status.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "operator/reconcile/cluster/ensemble_restore.h"
 #include "operator/reconcile/model/conditions.h"
@@ -10,6 +11,7 @@ namespace millrace::kube_operator::reconcile {
 namespace {
 
 constexpr std::int64_t kBackupRefreshMillis = 60'000;
+constexpr const char* kBackupWarning = "BackupWarning";
 
 struct BackupCase {
     const std::optional<BackupView>& view;  // none: nobody has answered
@@ -18,6 +20,8 @@ struct BackupCase {
     bool awaits_restore = false;
     std::int64_t generation = 0;
     WallTime now;
+    const api::Backup& spec;
+    std::string key_copy;  // the Secret from which the nodes have the key
 };
 
 api::Condition not_backed_up(const char* reason, const std::string& message) {
@@ -61,6 +65,66 @@ api::Condition backup_age_condition(const BackupCase& at, const api::BackupStatu
                                          : "; no controller or leader answers")));
 }
 
+// Recent cuts are not enough: the controller's check must have found them restorable.
+std::optional<api::Condition> unverified_backup(const BackupCase& at,
+                                                const api::BackupStatus& status) {
+    if (!at.view || !at.view->check_period_ms) {
+        return std::nullopt;
+    }
+    const std::optional<WallTime> verified = api::parse_time(status.verified_at);
+    const bool is_recent =
+        verified && at.now.millis - verified->millis <= *at.view->check_period_ms;
+    if (!at.view->problem.empty() && (!is_recent || at.view->is_unrestorable)) {
+        return not_backed_up("BackupUnverified", at.view->problem);
+    }
+    if (status.restorable_until.empty()) {
+        return not_backed_up("BackupStarting", "the controller has not verified the backup yet");
+    }
+    return std::nullopt;
+}
+
+std::optional<api::Condition> backup_warning(const BackupCase& at) {
+    constexpr std::int64_t kMillisInDay = 86'400'000;
+    constexpr std::int64_t kDefaultDays = 7;
+    std::vector<std::string> texts = at.view ? at.view->warnings : std::vector<std::string>();
+    const bool has_new_key =
+        at.key.changed_at && at.now.millis - at.key.changed_at->millis <
+                                 at.spec.retention_days.value_or(kDefaultDays) * kMillisInDay;
+    if (has_new_key) {
+        texts.insert(
+            texts.begin(),
+            fmt::format("the key of the backup has changed at {}, and a restore to an earlier time "
+                        "needs the former key; save that from the entry {} of Secret {}",
+                        to_iso8601(*at.key.changed_at), resources::kReplacedKeysEntry,
+                        at.key_copy));
+    }
+    if (texts.empty()) {
+        return std::nullopt;
+    }
+    return condition(kBackupWarning, true, has_new_key ? "BackupKeyChanged" : "BackupLimited",
+                     fmt::format("{:.4000}", fmt::to_string(fmt::join(texts, "; "))));
+}
+
+std::string time_or_nothing(const std::optional<WallTime>& time) {
+    return time ? to_iso8601(*time) : "";
+}
+
+// A new controller or leader knows nothing until it has read the bucket.
+void take_backup_figures(const BackupView& view, api::BackupStatus& status) {
+    if (view.complete_until) {
+        status.complete_until = to_iso8601(*view.complete_until);
+        status.last_cut = view.last_cut;
+        status.last_time = time_or_nothing(view.last_time);
+    }
+    if (view.verified_at || view.is_unrestorable ||
+        view.key_fingerprint != status.key_fingerprint) {
+        status.restorable_from = time_or_nothing(view.restorable_from);
+        status.restorable_until = time_or_nothing(view.restorable_until);
+        status.verified_at = time_or_nothing(view.verified_at);
+        status.key_fingerprint = view.key_fingerprint;
+    }
+}
+
 api::Condition backup_condition(const BackupCase& at, const api::BackupStatus& status) {
     if (at.view && at.view->has_conflict) {
         return not_backed_up("BackupConflict", at.view->problem);
@@ -82,23 +146,30 @@ api::Condition backup_condition(const BackupCase& at, const api::BackupStatus& s
         return not_backed_up("BackupStarting",
                              "the controller or the leader does not run with spec.backup yet");
     }
-    return backup_age_condition(at, status);
+    const api::Condition by_age = backup_age_condition(at, status);
+    return by_age.status == "True" ? unverified_backup(at, status).value_or(by_age) : by_age;
 }
 
 void update_backup(const BackupCase& at, api::BackupStatus& status,
                    std::vector<api::Condition>& conditions) {
     api::BackupStatus next = status;
     next.checked_at = to_iso8601(at.now);
-    // A new controller or leader knows nothing until it has read the bucket.
-    if (at.view && at.view->complete_until) {
-        next.complete_until = to_iso8601(*at.view->complete_until);
-        next.last_cut = at.view->last_cut;
-        next.last_time = at.view->last_time ? to_iso8601(*at.view->last_time) : "";
+    next.key_changed_at = time_or_nothing(at.key.changed_at);
+    if (at.view) {
+        take_backup_figures(*at.view, next);
+    }
+    const std::optional<api::Condition> warning = backup_warning(at);
+    const api::Condition* warned = api::find_condition(conditions, kBackupWarning);
+    const bool has_news = next.key_changed_at != status.key_changed_at ||
+                          next.key_fingerprint != status.key_fingerprint ||
+                          (warning && (warned == nullptr || warned->message != warning->message));
+    if (warning || at.view) {
+        stamp_or_withdraw(conditions, kBackupWarning, warning, at.generation, at.now);
     }
     api::Condition found = backup_condition(at, next);
     const api::Condition* before = api::find_condition(conditions, kBackedUp);
     const std::optional<WallTime> checked = api::parse_time(status.checked_at);
-    if (before == nullptr || before->reason != found.reason ||
+    if (has_news || before == nullptr || before->reason != found.reason ||
         before->observed_generation != at.generation || !checked ||
         std::abs(at.now.millis - checked->millis) >= kBackupRefreshMillis) {
         status = std::move(next);
@@ -131,6 +202,7 @@ void report_backup(const ClusterInput& input, ClusterPlan& plan) {
                                                !status.backup.checked_at.empty();
     if (!cluster.spec.backup.is_set() && !is_enabled) {
         status.backup = {};
+        withdraw(status.conditions, kBackupWarning);
         stamp_or_withdraw(status.conditions, kBackedUp, leftover_level(status),
                           cluster.metadata.generation, input.environment.now);
         return;
@@ -144,7 +216,9 @@ void report_backup(const ClusterInput& input, ClusterPlan& plan) {
                  : cluster.spec.backup.interval_s.value_or(kDefaultSeconds) * kMillisPerSecond,
          .awaits_restore = is_restore_pending(status.restore) || is_restoring(status.restore),
          .generation = cluster.metadata.generation,
-         .now = input.environment.now},
+         .now = input.environment.now,
+         .spec = cluster.spec.backup,
+         .key_copy = resources::bucket_secret_name(cluster.metadata.name, resources::Role::broker)},
         status.backup, status.conditions);
 }
 
@@ -154,6 +228,7 @@ void report_backup(const EnsembleInput& input, EnsemblePlan& plan) {
     api::CoordinatorEnsembleStatus& status = plan.status;
     if (!ensemble.spec.backup.is_set()) {
         status.backup = {};
+        withdraw(status.conditions, kBackupWarning);
         withdraw(status.conditions, kBackedUp);
         return;
     }
@@ -164,7 +239,10 @@ void report_backup(const EnsembleInput& input, EnsemblePlan& plan) {
                        ensemble.spec.backup.interval_s.value_or(kDefaultSeconds) * kMillisPerSecond,
                    .awaits_restore = is_restore_pending(status.restore),
                    .generation = ensemble.metadata.generation,
-                   .now = input.environment.now},
+                   .now = input.environment.now,
+                   .spec = ensemble.spec.backup,
+                   .key_copy = resources::bucket_secret_name(ensemble.metadata.name,
+                                                             resources::Role::coordinator)},
                   status.backup, status.conditions);
 }
 

@@ -1,4 +1,4 @@
-// status.backup and the condition BackedUp, of a KafkaCluster or a CoordinatorEnsemble.
+// status.backup and the conditions BackedUp and BackupWarning, of a cluster or an ensemble.
 #pragma once
 
 #include "operator/reconcile/model/plan.h"

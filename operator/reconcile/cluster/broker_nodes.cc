@@ -326,9 +326,9 @@ std::vector<PoolNodes> wanted_brokers(const ClusterInput& input, const std::stri
     std::set<std::int64_t> taken = ids_in_use(input);
     const std::string node_problem = node_check_problem(input);
     const BucketChoice bucket = choose_bucket(input);
-    const std::string& account = bucket.in_effect.service_account.empty()
-                                     ? input.cluster.status.bucket.service_account
-                                     : bucket.in_effect.service_account;
+    const std::string& account = bucket.in_effect.pod_account().empty()
+                                     ? input.cluster.status.bucket.pod_account()
+                                     : bucket.in_effect.pod_account();
     for (const api::BrokerPool& pool : input.pools) {
         PoolNodes wanted;
         wanted.pool = &pool;

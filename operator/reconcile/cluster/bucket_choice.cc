@@ -113,6 +113,18 @@ bool has_backup(const ClusterInput& input) {
            !is_restore_pending(input.cluster.status.restore);
 }
 
+// Whether the brokers know that the bucket has nothing, and cannot begin to write to it either.
+bool was_never_reached(const ClusterInput& input) {
+    const bool has_no_cuts = !has_backup(input) || (input.backup && input.backup->is_unwritten);
+    const bool has_no_segments =
+        !is_level_raised(input, kafka::Feature::tier) ||
+        std::ranges::all_of(input.reports, &BrokerReport::has_tiered_nothing);
+    return has_no_cuts && has_no_segments && !is_restoring(input.cluster.status.restore) &&
+           std::ranges::any_of(input.reports, [](const BrokerReport& report) {
+               return report.controller_id == report.broker_id && !report.bucket_problem.empty();
+           });
+}
+
 // Nothing is uploaded before the level is raised, and its lowering ends when the bucket is empty.
 bool is_bucket_in_use(const ClusterInput& input) {
     return is_level_raised(input, kafka::Feature::tier) ||
@@ -156,15 +168,29 @@ api::Condition in_use_refusal(const ClusterInput& input, const std::string& form
             move_id(former, wanted)));
 }
 
-// Brokers of such an image would not start with the settings.
-bool lacks_tiered_storage(const ClusterInput& input) {
+bool is_cloud_bucket(const api::Bucket& bucket) {
+    return bucket.is_azure() || !bucket.identity.type.empty() || !bucket.kms_key_id.empty() ||
+           !bucket.proxy.empty();
+}
+
+// Brokers of such an image would not start with the settings, or ignore them. Empty: nothing.
+std::string_view lacked_by_image(const ClusterInput& input) {
     const api::KafkaCluster& cluster = input.cluster;
-    return cluster.spec.bucket.is_set() && !cluster.status.bucket.is_set() &&
-           (cluster.spec.image.empty() || cluster.spec.image == cluster.status.image) &&
-           cluster.status.rollout.done == cluster.status.rollout.total &&
-           std::ranges::any_of(input.reports, [](const BrokerReport& report) {
-               return report.controller_id == report.broker_id && !report.knows_tier;
-           });
+    const auto controller = std::ranges::find_if(input.reports, [](const BrokerReport& report) {
+        return report.controller_id == report.broker_id;
+    });
+    if (controller == input.reports.end() ||
+        (!cluster.spec.image.empty() && cluster.spec.image != cluster.status.image) ||
+        cluster.status.rollout.done != cluster.status.rollout.total) {
+        return "";
+    }
+    if (cluster.spec.bucket.is_set() && !cluster.status.bucket.is_set() &&
+        !controller->knows_tier) {
+        return "tiered storage";
+    }
+    return is_cloud_bucket(cluster.spec.bucket) && !controller->knows_cloud_buckets
+               ? "identity, kmsKeyId, proxy or az:// url"
+               : "";
 }
 
 }  // namespace
@@ -173,7 +199,8 @@ BucketChoice choose_bucket(const ClusterInput& input) {
     const api::KafkaCluster& cluster = input.cluster;
     const Locations wanted = locations_with(cluster.spec.bucket, input);
     const std::string former = former_location(input, wanted);
-    const bool is_in_use = is_bucket_in_use(input);
+    const bool is_unreached = was_never_reached(input);
+    const bool is_in_use = is_bucket_in_use(input) && !is_unreached;
     const bool moves = !former.empty() && wanted != Locations{former};
     const bool is_confirmed =
         moves && value_or(cluster.metadata.annotations, std::string(api::kAnnotationConfirmBucket),
@@ -183,10 +210,10 @@ BucketChoice choose_bucket(const ClusterInput& input) {
         choice.refusal = bucket_refusal("BucketInvalid", fault);
     } else if (moves && is_in_use && !is_confirmed) {
         choice.refusal = in_use_refusal(input, former, wanted);
-    } else if (lacks_tiered_storage(input)) {
+    } else if (const std::string_view lacked = lacked_by_image(input); !lacked.empty()) {
         choice.refusal = bucket_refusal(
             "BucketUnsupported",
-            "the image of the brokers has no tiered storage; set a newer spec.image");
+            fmt::format("the image of the brokers has no {}; set a newer spec.image", lacked));
     } else if (!input.bucket_problem.empty()) {
         choice.refusal = bucket_refusal("BucketSecret", "spec.bucket: " + input.bucket_problem);
     }
@@ -197,8 +224,10 @@ BucketChoice choose_bucket(const ClusterInput& input) {
                          locations_with(cluster.status.bucket, input) != Locations{former};
         return choice;
     }
-    // A topic that is tiered before the rollout has ended may upload to the former bucket.
-    const bool is_leaving = moves && !is_confirmed && running_locations(input).contains(former);
+    // A topic that is tiered before the rollout has ended may upload to the former bucket. One
+    // that was never reached is left at once, because the rollout ends the evidence for that.
+    const bool is_leaving =
+        moves && !is_confirmed && !is_unreached && running_locations(input).contains(former);
     choice.in_effect = cluster.spec.bucket;
     choice.recorded = is_leaving ? cluster.status.bucket : cluster.spec.bucket;
     choice.location = is_in_use ? *wanted.rbegin() : "";

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
@@ -11,15 +12,48 @@
 #include "operator/reconcile/cluster/backup_settings.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
-#include "operator/reconcile/nodes/claim_marks.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
 
 constexpr const char* kHasData = "the cluster had data already, so spec.restoreFrom does nothing";
 
-std::string status_text(std::string_view text) {
-    return std::string(text.substr(0, api::kRestoreTextMax));
+// The brokers advise the options of `millrace backup restore`.
+std::string status_text(std::string_view told) {
+    using Names = std::pair<std::string_view, std::string_view>;
+    constexpr auto kFields = std::to_array<Names>({{"--allow-partial", "allowPartial"},
+                                                   {"--cut", "cut"},
+                                                   {"--time", "time"},
+                                                   {"--exclude", "excludeTopics"},
+                                                   {"--skip-damaged", "skipDamaged"},
+                                                   {"--without-secret", "withoutKey"},
+                                                   {"--from", "clusterId"},
+                                                   {"--read-only", "readOnly"}});
+    std::string text(told);
+    for (const auto& [option, field] : kFields) {
+        for (std::size_t at = text.find(option); at != std::string::npos; at = text.find(option)) {
+            text.replace(at, option.size(), fmt::format("spec.restoreFrom.{}", field));
+        }
+    }
+    return text.substr(0, api::kRestoreTextMax);
+}
+
+// The outcome is at the end, so a long report loses its middle.
+std::vector<std::string> status_report(const std::vector<std::string>& sentences) {
+    constexpr std::ptrdiff_t kHalf = api::kRestoreReportMax / 2;
+    std::vector<std::string> report = to_vector<std::string>(sentences, status_text);
+    if (report.size() > api::kRestoreReportMax) {
+        *report.erase(report.begin() + kHalf, report.end() - kHalf) =
+            "Some sentences are left out here; millrace backup status shows all.";
+    }
+    return report;
+}
+
+// An older controller would ignore the options that it does not know.
+bool can_restore(const BackupView& view, const api::RestoreFrom& from) {
+    return view.is_supported &&
+           (view.knows_plans || (from.excluded_topics.empty() && !from.skips_damage &&
+                                 !from.skips_secrets && !from.is_read_only));
 }
 
 std::string cluster_restore_fault(const ClusterInput& input) {
@@ -66,11 +100,10 @@ void follow_restore(const RestoreView& view, WallTime now, api::RestoreStatus& s
               .time = view.time ? to_iso8601(*view.time) : "",
               .problem = status_text(view.problem),
               .attempt = status.attempt,
+              .request = status.request,
               .id = view.id,
-              .cut = view.cut};
-    for (std::size_t i = 0; i < std::min(view.report.size(), api::kRestoreReportMax); ++i) {
-        status.report.push_back(status_text(view.report[i]));
-    }
+              .cut = view.cut,
+              .report = status_report(view.report)};
     if (is_restoring(status)) {
         status.checked_at = to_iso8601(now);
         status.done_bytes = view.done_bytes;
@@ -112,9 +145,9 @@ void order_restore(const ClusterInput& input, ClusterPlan& plan) {
     const std::optional<RestoreAnswer>& answer = input.answers.restore;
     if (const std::string fault = cluster_restore_fault(input); !fault.empty()) {
         become(api::RestorePhase::pending, fault);
-    } else if (input.backup && !input.backup->is_supported) {
+    } else if (input.backup && !can_restore(*input.backup, from)) {
         become(api::RestorePhase::failed,
-               "the image of the brokers cannot restore a backup; set a newer spec.image");
+               "the image of the brokers cannot do such a restore; set a newer spec.image");
     } else if (const std::string awaited = awaited_before_order(input, plan); !awaited.empty()) {
         become(api::RestorePhase::pending, awaited);
     } else if (answer && answer->ticket == 0) {
@@ -123,6 +156,8 @@ void order_restore(const ClusterInput& input, ClusterPlan& plan) {
         become(answer->refusal.empty() ? api::RestorePhase::checking : refused, answer->refusal);
         status.id = answer->refusal.empty() ? std::optional(answer->id) : std::nullopt;
         status.attempt = cluster_attempt(input);
+        status.request = request_of(from);
+        status.report = status_report(answer->notes);
         status.checked_at =
             status.phase == api::RestorePhase::failed ? to_iso8601(input.environment.now) : "";
     } else if (answer || !was_just_refused(input, status)) {
@@ -130,6 +165,7 @@ void order_restore(const ClusterInput& input, ClusterPlan& plan) {
         if (status.attempt != cluster_attempt(input) || status.id) {
             become(api::RestorePhase::pending, "the controller looks for the cut in the bucket");
             status.attempt = cluster_attempt(input);
+            status.request = request_of(from);
         }
         if (answer) {
             status.ticket = std::to_string(answer->ticket);
@@ -181,6 +217,20 @@ void advance_restore(const ClusterInput& input, ClusterPlan& plan) {
     }
 }
 
+// The restore then fails, and is ordered again from the new spec.
+void cancel_outdated_restore(const ClusterInput& input, ClusterPlan& plan) {
+    const api::RestoreFrom& from = input.cluster.spec.restore_from;
+    const std::string& request = plan.status.restore.request;
+    if (!from.is_set() || request.empty() || request == request_of(from) || !input.backup ||
+        !input.backup->knows_plans || !input.backup->restore || input.answers.backup_action) {
+        return;
+    }
+    if (const kafka::RestoreState state = input.backup->restore->state;
+        state == kafka::RestoreState::checking || state == kafka::RestoreState::copying) {
+        plan.requests.backup_action = kafka::BackupAction::cancel;
+    }
+}
+
 void confirm_restore(const ClusterInput& input, ClusterPlan& plan) {
     const api::KafkaCluster& cluster = input.cluster;
     api::RestoreStatus& status = plan.status.restore;
@@ -229,9 +279,10 @@ void tell_restore(const ClusterInput& input, ClusterPlan& plan) {
         return one.done_bytes.value_or(0) /
                std::max<std::int64_t>(one.total_bytes.value_or(0) / 4, 1);
     };
-    if (before.report.empty()) {
-        for (const std::string& sentence : after.report) {
-            tell("Restored", sentence);
+    const bool is_over = !is_restoring(after) && !is_restore_pending(after);
+    for (const std::string& sentence : after.report) {
+        if (std::ranges::count(before.report, sentence) == 0) {
+            tell(is_over ? "Restored" : "RestorePlan", sentence);
         }
     }
     if (before.phase == after.phase) {
@@ -241,8 +292,6 @@ void tell_restore(const ClusterInput& input, ClusterPlan& plan) {
     } else if (after.phase == api::RestorePhase::completed) {
         tell("RestoreConfirmed",
              "The restore is confirmed. Retention, compaction and links go on.");
-    } else if (after.phase == api::RestorePhase::ignored) {
-        tell("RestoreIgnored", after.problem);
     }
 }
 
@@ -260,7 +309,9 @@ void screen_restore(ClusterInput& input) {
                               return claim.second.marks.contains(std::string(kAnnotationRestored));
                           });
     status.restore =
-        has_data ? api::RestoreStatus{.phase = api::RestorePhase::ignored, .problem = kHasData}
+        has_data ? api::RestoreStatus{.phase = api::RestorePhase::ignored,
+                                      .problem = kHasData,
+                                      .request = recorded_request(input.known)}
                  : api::RestoreStatus{.phase = api::RestorePhase::pending, .source = from.source};
 }
 
@@ -308,15 +359,14 @@ void plan_restore(const ClusterInput& input, const std::vector<PoolNodes>& pools
         return;
     }
     advance_restore(input, plan);
+    cancel_outdated_restore(input, plan);
     confirm_restore(input, plan);
     tell_restore(input, plan);
-    if (is_restore_pending(status) || is_restoring(status)) {
-        return;
-    }
+    stamp_or_withdraw(plan.status.conditions, kRestoreIgnored,
+                      ignored_restore("KafkaCluster", input.cluster.spec.restore_from, status),
+                      input.cluster.metadata.generation, input.environment.now);
     for (const PoolNodes& pool : pools) {
-        for (const resources::Node& node : pool.nodes) {
-            set_mark(input.known, node, kAnnotationRestored, "true", plan.actions);
-        }
+        record_request(status, input.known, pool.nodes, plan.actions);
     }
 }
 

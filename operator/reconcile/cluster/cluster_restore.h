@@ -4,11 +4,9 @@
 #pragma once
 
 #include "operator/reconcile/cluster/broker_nodes.h"
+#include "operator/reconcile/cluster/restore_request.h"
 
 namespace millrace::kube_operator::reconcile {
-
-// Of a claim: spec.restoreFrom has nothing more to do. It outlives the status.
-inline constexpr std::string_view kAnnotationRestored = "millrace.dev/restored";
 
 // Decides whether a spec.restoreFrom that is new applies, as far as that needs no broker. It sets
 // status.restore of the input, before anything else is decided.

@@ -8,6 +8,7 @@
 #include "operator/reconcile/cluster/backup_settings.h"
 #include "operator/reconcile/cluster/bucket_settings.h"
 #include "operator/reconcile/cluster/members.h"
+#include "operator/reconcile/cluster/restore_request.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -40,6 +41,7 @@ void end_member_restore(const EnsembleInput& input, EnsemblePlan& plan) {
         status.problem =
             "the image cannot restore a backup, so the ensemble has started empty; delete it with "
             "its claims, and create it again with a newer spec.image";
+        status.request.clear();
         plan.actions.emplace_back(Announce{true, "RestoreIgnored", status.problem});
         return;
     }
@@ -69,7 +71,8 @@ void screen_restore(EnsembleInput& input) {
         !spec.storage.claim.snapshot_name.empty()) {
         status.restore = {
             .phase = api::RestorePhase::ignored,
-            .problem = "the ensemble had started already, so spec.restoreFrom does nothing"};
+            .problem = "the ensemble had started already, so spec.restoreFrom does nothing",
+            .request = recorded_request(input.known)};
         return;
     }
     status.restore = {.phase = api::RestorePhase::pending, .source = spec.restore_from.source};
@@ -119,7 +122,7 @@ void give_member_backup(const EnsembleInput& input, api::ConfigEntries& settings
 }
 
 void give_member_mounts(const EnsembleInput& input, resources::Node& node) {
-    give_bucket_mounts(input.ensemble.spec.bucket.service_account, node);
+    give_bucket_mounts(input.ensemble.spec.bucket.pod_account(), node);
     node.backup_key_version =
         reads_bucket_entry(node.files.at("zoo.cfg"), resources::kBackupKeyEntry)
             ? input.backup_key.version
@@ -133,14 +136,16 @@ std::optional<api::Condition> plan_restore(const EnsembleInput& input,
     api::RestoreStatus& status = plan.status.restore;
     if (status.phase == api::RestorePhase::ignored && !from.is_set()) {
         status = {};
-    } else if (status.phase == api::RestorePhase::ignored && input.is_restore_new) {
-        plan.actions.emplace_back(Announce{false, "RestoreIgnored", status.problem});
-    }
-    if (!is_restore_pending(status)) {
-        return std::nullopt;
-    }
-    if (has_served(input)) {
+    } else if (is_restore_pending(status) && has_served(input)) {
         end_member_restore(input, plan);
+    }
+    stamp_or_withdraw(plan.status.conditions, kRestoreIgnored,
+                      ignored_restore("CoordinatorEnsemble", from, status),
+                      input.ensemble.metadata.generation, input.environment.now);
+    if (status.phase == api::RestorePhase::completed && !input.ensemble.spec.paused) {
+        record_request(status, input.known, nodes, plan.actions);
+    }
+    if (!is_restore_pending(status) || has_served(input)) {
         return std::nullopt;
     }
     if (!from.is_set()) {
@@ -160,7 +165,8 @@ std::optional<api::Condition> plan_restore(const EnsembleInput& input,
     status = {.phase = problem.empty() ? api::RestorePhase::pending : api::RestorePhase::failed,
               .source = from.source,
               .problem = problem.substr(0, api::kRestoreTextMax),
-              .attempt = ensemble_attempt(input)};
+              .attempt = ensemble_attempt(input),
+              .request = request_of(from)};
     if (!input.known.refused_settings.empty()) {
         return std::nullopt;
     }

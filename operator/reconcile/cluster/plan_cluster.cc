@@ -8,6 +8,7 @@
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/disk_trouble.h"
+#include "operator/reconcile/cluster/empty_start.h"
 #include "operator/reconcile/cluster/feature_levels.h"
 #include "operator/reconcile/cluster/inner_tls.h"
 #include "operator/reconcile/cluster/listeners.h"
@@ -20,6 +21,7 @@
 #include "operator/reconcile/cluster/retention_hold.h"
 #include "operator/reconcile/cluster/scaling.h"
 #include "operator/reconcile/cluster/stopping.h"
+#include "operator/reconcile/cluster/storage_warnings.h"
 #include "operator/reconcile/cluster/volumes.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
@@ -215,6 +217,11 @@ api::Condition with_reservations(api::Condition ready, const std::vector<api::Co
     }
     if (api::find_condition(others, kBucketRefused) != nullptr) {
         ready.message += "; spec.bucket is not applied, see the condition BucketRefused";
+    }
+    for (const char* type : {kRestoreIgnored, kRecordsWarning, kBucketWarning, kExpiryWarning}) {
+        if (api::find_condition(others, type) != nullptr) {
+            ready.message += fmt::format("; see the condition {}", type);
+        }
     }
     if (const api::Condition* overridden = api::find_condition(others, kSettingsOverridden)) {
         ready.reason = overridden->reason;
@@ -485,6 +492,7 @@ void run_cluster(const ClusterInput& input, const std::string& connect, ClusterP
     build_brokers(input, pools, plan);
     plan_restore(input, pools, plan);
     report_overrides(input, pools, plan);
+    report_storage_warnings(input, plan.status.conditions);
     if (!is_out_of_service(plan.status.conditions)) {
         plan_scaling(input, pools, plan);
         plan_registry(input, plan);
@@ -572,7 +580,10 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
     stamp_or_withdraw(plan.status.conditions, kReplacingCaKey, input.known.key_replacement,
                       cluster.metadata.generation, input.environment.now);
     if (!cluster.spec.paused) {
-        const Coordinators coordinators = find_coordinators(input);
+        Coordinators coordinators = find_coordinators(input);
+        if (const auto why = empty_start_obstacle(input); why && !coordinators.connect.empty()) {
+            coordinators = {"", *why};
+        }
         if (!plan_stop(input, plan)) {
             coordinators.connect.empty() ? hold(input, coordinators.missing, plan)
                                          : run_cluster(input, coordinators.connect, plan);

@@ -7,6 +7,7 @@
 
 #include "lib/base/collections.h"
 #include "operator/reconcile/cluster/feature_levels.h"
+#include "operator/reconcile/cluster/last_cut.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/cluster/members.h"
 #include "operator/reconcile/model/conditions.h"
@@ -17,17 +18,19 @@
 namespace millrace::kube_operator::reconcile {
 namespace {
 
-api::Condition stop_progress(const std::string& awaited) {
+// backup: what the backup has; empty: there is none.
+api::Condition stop_progress(const std::string& awaited, const std::string& backup) {
     return awaited.empty()
-               ? not_ready(kClusterStopped, "stopped; the volumes and Services are kept")
+               ? not_ready(kClusterStopped, "stopped; the volumes and Services are kept" +
+                                                (backup.empty() ? "" : "; " + backup))
                : not_ready(kClusterStopping, "stopping; waiting for " + awaited);
 }
 
 // Nothing rolls or is backed up without pods. A start brings back what still holds.
 void mark_stopped(std::vector<api::Condition>& conditions, const api::Condition& ready,
                   std::int64_t generation, WallTime now) {
-    for (const char* type :
-         {"Stalled", "EvictionsHeld", "Console", "Registry", "BackedUp", "ResizePending", "Lost"}) {
+    for (const char* type : {"Stalled", "EvictionsHeld", "Console", "Registry", "BackedUp",
+                             "ResizePending", "Lost", kRestoreIgnored}) {
         withdraw(conditions, type);
     }
     stamp(conditions, ready, generation, now);
@@ -224,6 +227,7 @@ bool plan_stop(const ClusterInput& input, ClusterPlan& plan) {
     api::KafkaClusterStatus& status = plan.status;
     const bool has_begun = is_out_of_service(status.conditions);
     if (!input.cluster.spec.stopped) {
+        lift_seal(input, plan);
         if (has_begun) {
             stamp(status.conditions, condition(kStopped, false, kClusterStarting, "starting"),
                   status.observed_generation, input.environment.now);
@@ -241,13 +245,18 @@ bool plan_stop(const ClusterInput& input, ClusterPlan& plan) {
     if (!input.cluster.status.image.empty()) {
         status.image = input.cluster.status.image;
     }
+    if (!has_begun ||
+        api::find_condition(status.conditions, kStopped)->reason == kClusterStarting) {
+        status.backup.seal = {};
+    }
     std::string awaited = stop_companions(input, plan.actions);
     // No broker stops before the order is stored, so that the next operator knows it.
     if (!has_begun && !input.pods.empty()) {
         status.start_order = choose_start_order(input);
         awaited = "the brokers to shut down";
     } else if (awaited.empty()) {
-        awaited = stop_next_broker(input, plan.actions);
+        awaited = take_last_cut(input, plan) ? stop_next_broker(input, plan.actions)
+                                             : "the last cut of the backup";
     }
     // Monitoring takes a budget that lacks its pods for an outage.
     if (awaited.empty()) {
@@ -260,7 +269,7 @@ bool plan_stop(const ClusterInput& input, ClusterPlan& plan) {
             plan.actions.emplace_back(DeleteObject{kind, name, uid});
         }
     }
-    report_stop(input, stop_progress(awaited), plan);
+    report_stop(input, stop_progress(awaited, status.backup.seal.outcome), plan);
     return true;
 }
 
@@ -285,7 +294,10 @@ bool plan_stop(const EnsembleInput& input, EnsemblePlan& plan) {
     }
     plan.actions.emplace_back(
         ApplyObject{resources::pod_disruption_budget(client_service(input.ensemble), 0)});
-    const api::Condition ready = stop_progress(awaited);
+    const std::string& until = status.backup.complete_until;
+    const api::Condition ready = stop_progress(
+        awaited,
+        until.empty() ? "" : "the backup in the bucket may lack the changes since " + until);
     mark_stopped(status.conditions, ready, status.observed_generation, now);
     stamp(status.conditions, stopped_condition(ready), status.observed_generation, now);
     stamp(status.conditions, condition("Available", false, ready.reason, ready.message),

@@ -38,12 +38,23 @@ struct BackupView {
     bool has_conflict = false;
     bool is_closed = false;                // clients wait for a restore
     std::optional<RestoreView> restore{};  // the latest one
+    // Images before 0.5.0 tell none of the rest.
+    bool knows_plans = false;      // also of seals
+    bool is_unwritten = false;     // it is known that no cut has ever reached the bucket
+    bool is_unrestorable = false;  // the newest cut has failed its check
+    std::optional<std::int64_t> check_period_ms{};
+    std::optional<WallTime> restorable_from{};
+    std::optional<WallTime> restorable_until{};
+    std::optional<WallTime> verified_at{};
+    std::string key_fingerprint{};
+    std::vector<std::string> warnings{};
 };
 
 // The key of the backup, as far as decisions may know it.
 struct BackupKeyView {
     std::string version{};  // identifies the key in the nodes' Secret; empty: there is none
     std::string problem{};  // why the user's Secret is of no use; empty: it is
+    std::optional<WallTime> changed_at{};  // when it has replaced another key
 };
 
 }  // namespace millrace::kube_operator::reconcile

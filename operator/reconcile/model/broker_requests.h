@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "lib/kafka/backup_terms.h"
 #include "operator/reconcile/model/reports.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -26,10 +27,13 @@ struct BrokerRequests {
     std::optional<api::RestoreFrom> restore;
     std::int64_t restore_ticket = 0;  // of an earlier pass's order; 0: a new order
     bool confirms_restore = false;
+    std::optional<kafka::BackupAction> backup_action;  // seal, unseal or cancel
+    std::int64_t backup_ticket = 0;
 
     bool empty() const {
         return settings.empty() && !cordon && drains.empty() && !elects_leaders && !features &&
-               defaults.empty() && hold_resets.empty() && !restore && !confirms_restore;
+               defaults.empty() && hold_resets.empty() && !restore && !confirms_restore &&
+               !backup_action;
     }
 };
 
@@ -45,6 +49,9 @@ struct RestoreAnswer {
     std::string refusal{};    // empty: the controller has accepted the command
     bool is_passing = false;  // the refusal may end by itself
     std::int64_t ticket = 0;  // not 0: the command is still running
+    std::optional<std::int64_t> whole_cut{};
+    WallTime cut_time{};
+    std::vector<std::string> notes{};
 };
 
 // Whoever did not answer is absent.
@@ -57,6 +64,7 @@ struct BrokerAnswers {
     std::optional<std::string> features;  // why the levels are not as asked; empty: they are
     std::optional<RestoreAnswer> restore;
     std::optional<std::string> confirmation;  // why it was refused; empty: it was not
+    std::optional<RestoreAnswer> backup_action;
 };
 
 }  // namespace millrace::kube_operator::reconcile

@@ -24,7 +24,8 @@ bool is_passing(const std::string& reason) {
            reason == kClusterStopped || reason == kClusterStarting || reason == "ClustersRunning" ||
            reason == "RegistryStarting" || reason == "RegistryRolling" ||
            reason == "RegistryServing" || reason == "WaitingForRegistry" ||
-           (reason.starts_with("Restore") && reason != "RestoreFailed");
+           (reason.starts_with("Restore") && reason != "RestoreFailed" &&
+            reason != "RestoreIgnored");
 }
 
 std::optional<Announce> change_of(const api::Condition* before, const api::Condition& after) {

@@ -207,6 +207,7 @@ struct ClusterInput {
     BackupKeyView backup_key{};
     std::optional<BackupView> backup{};  // none: nobody was asked, or has answered
     bool is_restore_new = false;  // status.restore was set in this pass, and is not stored yet
+    std::optional<api::Condition> chroot_obstacle{};  // why no broker may start for a restore
     ConsoleView console;
     Environment environment;
     RegistryView registry{};

@@ -37,13 +37,13 @@ constexpr auto kPermanent = std::to_array<std::string_view>({
     "StopRefused",       "SubjectOwned",
     "TakeOverInvalid",   "TopicDeletionDisabled",
     "TopicMissing",      "TopicOwned",
-    "UserOwned",
+    "UserOwned",         "RestoreIgnored",
 });
 
 // The conditions that are present while a part of the spec is not applied yet.
-constexpr auto kUnapplied =
-    std::to_array<std::string_view>({"Refused", "Draining", "DrainingVolumes", "ResizePending",
-                                     "ChangingFeatures", "BucketRefused", "Registry", kStopped});
+constexpr auto kUnapplied = std::to_array<std::string_view>(
+    {"Refused", "Draining", "DrainingVolumes", "ResizePending", "ChangingFeatures", "BucketRefused",
+     "Registry", "RestoreIgnored", kStopped});
 
 // A condition Reconciling or Stalled, or nothing if no work is left.
 using OpenWork = std::optional<api::Condition>;

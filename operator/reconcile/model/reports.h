@@ -41,6 +41,15 @@ struct BrokerReport {
     std::optional<std::set<std::string>> served_names{};
     std::set<std::string> full_directories{};  // paths of log directories
     std::set<std::string> hanging_directories{};
+    std::int64_t damaged_segments = 0;
+    std::int64_t logs_set_aside = 0;
+    std::int64_t awaiting_replicas = 0;  // partitions; only the controller counts them
+    bool knows_cloud_buckets = false;    // its image has identities, Azure, KMS keys and proxies
+    std::string bucket_problem{};        // why its requests to the bucket keep failing
+    std::string bucket_warnings{};       // about rules that expire, lock or version objects
+    std::string tier_problem{};          // of one of its tiered partitions
+    bool has_tiered_nothing = false;     // it knows that no partition has records in the bucket
+    std::string expiry_hold{};           // why nothing expires
 };
 
 // The values that a broker has under one name of a setting, strongest first. Hidden ones are empty.

@@ -6,6 +6,7 @@
 namespace millrace::kube_operator::reconcile {
 
 inline constexpr const char* kWaitingForRestore = "WaitingForRestore";
+inline constexpr const char* kRestoreIgnored = "RestoreIgnored";  // a condition, and its reason
 
 // Whether the brokers are at work on a restore.
 bool is_restoring(const api::RestoreStatus& restore);

@@ -54,7 +54,11 @@ template <class Spec>
 std::string backup_conflict(const Spec& spec, const api::ConfigEntries& config,
                             std::string_view owner) {
     for (const auto& [key, value] : config) {
-        if (api::is_backup_key(key) && (spec.backup.is_set() || spec.restore_from.key.is_set())) {
+        const bool has_no_field = key.starts_with("millrace.restore.bucket.") ||
+                                  key == "millrace.backup.former.secrets" ||
+                                  key == "millrace.backup.check.bytes";
+        if (api::is_backup_key(key) && !has_no_field &&
+            (spec.backup.is_set() || spec.restore_from.key.is_set())) {
             return fmt::format(
                 "{:.200} in spec.config of the {} conflicts with spec.{}; remove the key", key,
                 owner, spec.backup.is_set() ? "backup" : "restoreFrom");
@@ -66,14 +70,14 @@ std::string backup_conflict(const Spec& spec, const api::ConfigEntries& config,
 std::string account_conflict(const api::Bucket& bucket, const api::PodTemplate& pod,
                              std::string_view owner) {
     const std::string given = value_or(pod.spec, std::string("serviceAccountName"), "");
-    if (bucket.service_account.empty() || given.empty() ||
-        given == fmt::format("\"{}\"", bucket.service_account)) {
+    if (bucket.pod_account().empty() || given.empty() ||
+        given == fmt::format("\"{}\"", bucket.pod_account())) {
         return "";
     }
     return fmt::format(
         "spec.podTemplate.serviceAccountName differs from "
-        "spec.bucket.webIdentity.serviceAccountName of the {}; remove the former",
-        owner);
+        "spec.bucket.{}.serviceAccountName of the {}; remove the former",
+        bucket.service_account.empty() ? "identity" : "webIdentity", owner);
 }
 
 // Keeps the first problem of a pool.

@@ -190,7 +190,10 @@ void recall_state(ClusterInput& input) {
     if (status.used_ids.empty()) {
         const Marks marks = recorded_marks(input.known, owners_of(input));
         recall_image(marks, input.pods, status.image);
-        recall_stored_chroot(input.known, status.chroot);
+        // A restore may have left the chroot of these settings.
+        if (status.restore.phase != api::RestorePhase::pending) {
+            recall_stored_chroot(input.known, status.chroot);
+        }
         recall(marks, kAnnotationChroot, status.chroot);
     }
     status.chroot = chroot_of(cluster);

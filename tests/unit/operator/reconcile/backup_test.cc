@@ -3,98 +3,17 @@
 
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
+#include "operator/reconcile/cluster/empty_start.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/spec_check.h"
 #include "operator/reconcile/topics/plan_link.h"
 #include "operator/reconcile/topics/plan_topic.h"
-#include "tests/unit/operator/reconcile/cluster.h"
+#include "tests/unit/operator/reconcile/backup.h"
 
 namespace millrace::kube_operator::reconcile::backup_test {
-namespace {
 
-using cluster_fixture::count_applies;
-using cluster_fixture::reasons;
-
-constexpr std::int64_t kStart = 1'800'000'000'000;
-
-std::vector<resources::Node> brokers_of(const ClusterInput& input) {
-    return wanted_brokers(input, "zoo:2181/default-demo").at(0).nodes;
-}
-
-// One pass whose status is stored.
-ClusterPlan pass(ClusterInput& input, std::int64_t later_ms = 0) {
-    input.environment.now.millis += later_ms;
-    screen_restore(input);
-    const ClusterPlan plan = plan_cluster(input);
-    input.cluster.status = plan.status;
-    input.answers = {};
-    input.is_restore_new = false;
-    return plan;
-}
-
-api::Condition told(const ClusterInput& input, std::string_view type) {
-    const api::Condition* found = api::find_condition(input.cluster.status.conditions, type);
-    return found == nullptr ? api::Condition() : *found;
-}
-
-bool tells(const ClusterPlan& plan, const std::string& reason) {
-    return std::ranges::count(reasons(plan), reason) > 0;
-}
-
-ClusterInput with_backup() {
-    ClusterInput input = cluster_fixture::fresh(3);
-    input.environment.now = {kStart};
-    input.cluster.spec.bucket = {.url = "file:///bucket"};
-    input.cluster.spec.backup.key.secret = "key";
-    input.backup_key.version = "v1";
-    return input;
-}
-
-ClusterInput running(ClusterInput input) {
-    screen_restore(input);
-    input = cluster_fixture::settled(std::move(input), 0);
-    for (BrokerReport& report : input.reports) {
-        report.cluster_id = "own";
-        report.knows_tier = true;
-        report.features.emplace().levels.set(kafka::Feature::backup, 1);
-    }
-    for (const resources::Node& node : brokers_of(input)) {
-        input.known.stored_settings[node.name()] = node.files.at("server.properties");
-    }
-    input.backup = BackupView{.is_enabled = true, .interval_ms = 10'000};
-    return input;
-}
-
-ClusterInput backed_up() {
-    ClusterInput input = running(with_backup());
-    input.backup->complete_until = input.backup->last_time = WallTime{kStart};
-    input.backup->last_cut = 7;
-    pass(input);
-    return input;
-}
-
-// All brokers are up and closed, and nothing is ordered yet.
-ClusterInput closed() {
-    ClusterInput input = with_backup();
-    input.cluster.spec.restore_from.source = "old";
-    input = running(std::move(input));
-    input.backup->is_closed = true;
-    return input;
-}
-
-ClusterInput in_state(const std::string& state) {
-    ClusterInput input = closed();
-    input.answers.restore = RestoreAnswer{.id = 4};
-    pass(input);
-    input.backup->is_closed = state != "unconfirmed" && state != "done";
-    input.backup->restore =
-        RestoreView{.id = 4, .source = "old", .state = kafka::restore_state_of(state)};
-    pass(input);
-    return input;
-}
-
-}  // namespace
+using namespace backup_fixture;
 
 TEST_CASE("brokers get the settings of a backup, and its key only from a Secret") {
     ClusterInput input = with_backup();
@@ -336,6 +255,9 @@ TEST_CASE("restoreFrom does nothing to a cluster that has data") {
     REQUIRE((!plan.requests.restore && !plan.requests.confirms_restore));
     REQUIRE(plan.status.rollout.phase == "Idle");
     REQUIRE(told(input, "Ready").status == "True");
+    REQUIRE(is_stalled(input));
+    input.cluster.spec.restore_from = {};
+    REQUIRE(!is_stalled(input));
 }
 
 TEST_CASE("a cluster that was restored is not restored again when it has lost its metadata") {
@@ -432,6 +354,90 @@ TEST_CASE("a link does not resume before the restore is confirmed") {
         input.cluster = in_state(state).cluster;
         REQUIRE(plan_link(input).request.has_value() == (state == std::string_view("done")));
     }
+}
+
+TEST_CASE("a restored cluster is stalled only while its spec asks for other data") {
+    ClusterInput input = in_state("done");
+    SECTION("it runs") {}
+    SECTION("it is created again on its claims") {
+        input.cluster.status = {};
+        input.backup.reset();
+        input.known.claims["demo-brokers-9-data"].marks[std::string(kAnnotationRestored)] = "old";
+    }
+    REQUIRE(!is_stalled(input));
+    for (const api::RestoreFrom& other :
+         std::vector<api::RestoreFrom>{{.source = "other"},
+                                       {.source = "old", .cut = 3},
+                                       {.source = "old", .time = "2026-01-01T00:00:00Z"},
+                                       {.source = "old", .excluded_topics = {"logs"}}}) {
+        input.cluster.spec.restore_from = other;
+        REQUIRE(is_stalled(input));
+    }
+}
+
+TEST_CASE("brokers without data never start in a chroot that may have topics") {
+    ClusterInput input = with_backup();
+    input.cluster.metadata.uid = "0123456789";
+    input.cluster.spec.restore_from.source = "old";
+    const auto count_starts = [&input](const Status& checked) {
+        screen_restore(input);
+        screen_empty_start(input);
+        REQUIRE(input.chroot_obstacle);
+        choose_chroot(checked, input);
+        return count_applies(pass(input), "Pod");
+    };
+    const Errc code = GENERATE(Errc::conflict, Errc::busy);
+    std::string chroot = "/default-demo";
+    SECTION("it is empty") {}
+    SECTION("the default one is left") {
+        REQUIRE(count_starts(fail(code, "why")) == 0);
+        chroot = "/default-demo-01234567";
+    }
+    SECTION("one of the spec has to be emptied") {
+        chroot = input.cluster.spec.chroot = "/kafka";
+        REQUIRE(count_starts(fail(code, "why")) == 0);
+        REQUIRE(is_stalled(input) == (code == Errc::conflict));
+    }
+    REQUIRE(count_starts({}) == 3);
+    REQUIRE(chroot_of(input.cluster) == chroot);
+}
+
+TEST_CASE("a cluster that gets restoreFrom and loses its claims does not start empty") {
+    ClusterInput input = backed_up();
+    input.cluster.spec.restore_from.source = "own";
+    input.pods.clear();
+    input.reports.clear();
+    input.backup.reset();
+    REQUIRE(count_applies(pass(input), "Pod") == 0);
+    REQUIRE(is_stalled(input));
+    input.known.claims["demo-brokers-0-data"].pool = "brokers";
+    REQUIRE(!empty_start_obstacle(input));
+}
+
+TEST_CASE("no option of a restore goes to a controller that would ignore it") {
+    ClusterInput input = closed();
+    input.cluster.spec.restore_from.excluded_topics = {"logs"};
+    REQUIRE(!pass(input).requests.restore);
+    REQUIRE(told(input, "Ready").message.contains("newer spec.image"));
+    input.backup->knows_plans = true;
+    REQUIRE(pass(input).requests.restore);
+    input.answers.restore = RestoreAnswer{.refusal = "add --allow-partial"};
+    REQUIRE(pass(input).status.restore.problem == "add spec.restoreFrom.allowPartial");
+}
+
+TEST_CASE("a restore shows its plan, and begins again when the spec asks for another cut") {
+    ClusterInput input = in_state("copying");
+    input.backup->knows_plans = true;
+    input.backup->restore->report.assign(40, "A setting differs.");
+    input.backup->restore->report.back() = "It fits.";
+    REQUIRE(tells(pass(input, 5'000), "RestorePlan"));
+    REQUIRE(input.cluster.status.restore.report.at(api::kRestoreReportMax - 1) == "It fits.");
+    REQUIRE(!pass(input).requests.backup_action);
+    input.cluster.spec.restore_from.cut = 3;
+    ++input.cluster.metadata.generation;
+    REQUIRE(pass(input).requests.backup_action == kafka::BackupAction::cancel);
+    input.backup->restore->state = kafka::RestoreState::failed;
+    REQUIRE(pass(input).requests.restore.value().cut == 3);
 }
 
 }  // namespace millrace::kube_operator::reconcile::backup_test

@@ -108,7 +108,10 @@ TEST_CASE("a web identity gets a token that the API server does not accept") {
 TEST_CASE("a bucket that brokers would refuse is named by its field, and changes nothing") {
     const auto [bucket, words] = GENERATE(table<api::Bucket, std::string>({
         {{.url = "s3://a", .keys_secret = "k"}, "spec.bucket.endpoint is not set"},
-        {{.url = "s3://a", .endpoint = "http://s"}, "exactly one of keys and webIdentity"},
+        {{.url = "s3://a", .endpoint = "http://s"}, "exactly one of keys, webIdentity"},
+        {bucket_at("az://abc"), "spec.bucket.azureAccount"},
+        {{.url = "s3://a", .identity = {.type = "GKE"}}, "needs serviceAccountName"},
+        {{.url = "s3://a", .identity = {.type = "Azure"}}, "needs an az:// url"},
         {{.url = "file:///a", .region = "r"}, "takes only url"},
         {bucket_at("s3://a/${file:/x:y}"), "spec.bucket.url contains"},
         {{.url = "s3://a", .endpoint = "http://s", .trusted_secret = "c", .keys_secret = "k"},
@@ -239,6 +242,46 @@ TEST_CASE("a cluster without its status starts only with the bucket that its cla
     REQUIRE(brokers_of(input).empty());
     input.cluster.spec.bucket = bucket_at("s3://a");
     REQUIRE((refusal_of(input).reason.empty() && brokers_of(input).size() == 3));
+}
+
+TEST_CASE("each identity of a cloud gets its settings, its service account and its token") {
+    const auto [type, credentials, audience] =
+        GENERATE(table<std::string, std::string, std::string>(
+            {{"EKS", "container", "pods.eks.amazonaws.com"},
+             {"EC2", "instance", ""},
+             {"GKE", "google", ""},
+             {"Azure", "azure-identity", "api://AzureADTokenExchange"}}));
+    ClusterInput input = fresh(1);
+    api::Bucket& bucket = input.cluster.spec.bucket;
+    bucket = {
+        .url = "s3://abc",
+        .endpoint = "https://store.test",
+        .identity = {.type = type, .service_account = "brokers", .endpoint = "https://id.test"}};
+    if (type == "Azure") {
+        bucket.url = "az://abc";
+        bucket.azure_account = "account";
+        bucket.identity.tenant_id = "tenant";
+        bucket.identity.client_id = "client";
+    }
+    CAPTURE(bucket_fault(bucket));
+    REQUIRE(bucket_fault(bucket).empty());
+    REQUIRE(file_of(input).contains("millrace.bucket.credentials=" + credentials + "\n"));
+    const std::string pod = resources::pod(brokers_of(input).at(0));
+    REQUIRE(pod.contains(R"("serviceAccountName":"brokers")"));
+    REQUIRE(pod.contains(R"("audience":")" + audience) == !audience.empty());
+}
+
+TEST_CASE("a KMS key and a proxy reach only brokers that heed them") {
+    ClusterInput input = running_with(bucket_at("s3://a"), 1);
+    input.cluster.spec.bucket.kms_key_id = "alias/a";
+    input.cluster.spec.bucket.proxy = "http://proxy.test:3128";
+    input.cluster.spec.bucket.proxy_secret = "login";
+    REQUIRE(refusal_of(input).reason == "BucketUnsupported");
+    REQUIRE(!rolls(input));
+    input.reports[0].knows_cloud_buckets = true;
+    REQUIRE(file_of(input).contains(
+        "millrace.bucket.kms.key.id=alias/a\nmillrace.bucket.proxy=http://proxy.test:3128\n"
+        "millrace.bucket.proxy.credentials.file=/etc/millrace-bucket/proxy\n"));
 }
 
 }  // namespace millrace::kube_operator::reconcile::bucket_test

@@ -74,6 +74,7 @@ TEST_CASE("members forget the backup to start from once one has served, without 
     REQUIRE(pass(input).status.restore.phase == api::RestorePhase::completed);
     REQUIRE(input.ensemble.status.restore.time == "1970-01-01T00:00:00Z");
     REQUIRE(!defaults_of(input).contains("restore.from"));
+    REQUIRE(api::find_condition(input.ensemble.status.conditions, "RestoreIgnored") == nullptr);
     input.ensemble.spec.restore_from = {};
     REQUIRE(wanted_members(input).at(0).settings_hash() == input.pods[0].settings_hash);
 }
@@ -108,6 +109,7 @@ TEST_CASE("restoreFrom does nothing to an ensemble that has served") {
         input.pods.clear();
     }
     REQUIRE(pass(input).status.restore.phase == api::RestorePhase::ignored);
+    REQUIRE(told(pass(input), "RestoreIgnored").status == "True");
     REQUIRE(ensemble_fixture::deleted_pods(pass(input)).empty());
     REQUIRE(!defaults_of(input).contains("restore.from"));
 }
