@@ -110,8 +110,9 @@ std::vector<Setting> tier_work_settings() {
          .fallback = "60000",
          .min = 0,
          .into = into_millis<&TierSettings::delete_delay>,
-         .doc = "How long an object stays after it is no longer needed, so that reads and writes "
-                "that are under way can end"},
+         .doc =
+             "How long retention waits before it removes records of a tiered topic, so that a "
+             "mistake can be corrected, and how long an object stays after it is no longer needed"},
     };
 }
 
@@ -147,6 +148,24 @@ std::vector<Setting> backup_settings() {
          .into = into<&BackupSettings::secret>,
          .doc = "Encrypts the users, ACLs, tokens and links in a backup. It has at least 16 "
                 "characters, and a restore of the whole cluster needs it"},
+        {.name = "millrace.backup.name",
+         .type = T::text,
+         .into = into<&BackupSettings::name>,
+         .doc =
+             "The name under which millrace backup list shows this cluster; zookeeper.connect if unset"},
+        {.name = "millrace.backup.former.secrets",
+         .type = T::password,
+         .into = into<&BackupSettings::former_secrets>,
+         .doc = "Earlier values of millrace.backup.secret, which open the cuts of their time. "
+                "Separate them with commas or line breaks"},
+        {.name = "millrace.backup.check.bytes",
+         .type = T::int32,
+         .fallback = "2097152",
+         .min = 0,
+         .change = any_time,
+         .into = into<&BackupSettings::check_bytes>,
+         .doc = "How many bytes of the backup the controller reads back for each interval, to find "
+                "damage that no listing shows"},
         {.name = "millrace.restore.expected",
          .type = T::boolean,
          .fallback = "false",
@@ -206,6 +225,24 @@ std::vector<Setting> bucket_settings() {
              "allow CONNECT"),
         text("millrace.bucket.proxy.credentials.file", "A file with USER:PASSWORD for that proxy"),
     };
+}
+
+// The same settings below millrace.restore.bucket.
+std::vector<Setting> restore_bucket_settings() {
+    std::vector<Setting> all = bucket_settings();
+    static const std::vector<std::string> names = [&all] {
+        std::vector<std::string> made;
+        made.reserve(all.size());
+        for (const Setting& setting : all) {
+            made.emplace_back(setting.name).insert(setting.name.find('.'), ".restore");
+        }
+        return made;
+    }();
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        all[i].name = names[i];
+        all[i].doc = "As below millrace.bucket, for the bucket with the backups of other clusters";
+    }
+    return all;
 }
 
 std::vector<Setting> unused_tier_settings() {
@@ -270,8 +307,8 @@ std::vector<Setting> unused_tier_settings() {
 
 std::vector<Setting> tier_settings() {
     std::vector<Setting> all = tiered_topic_settings();
-    for (auto* part :
-         {tier_work_settings, backup_settings, bucket_settings, unused_tier_settings}) {
+    for (auto* part : {tier_work_settings, backup_settings, bucket_settings,
+                       restore_bucket_settings, unused_tier_settings}) {
         append(all, part());
     }
     return all;

@@ -6,8 +6,8 @@
 
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
-#include "lib/object_store/directory_store.h"
-#include "lib/object_store/s3_store.h"
+#include "lib/base/log.h"
+#include "lib/object_store/http_store.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/runtime/posix/thread_disk_pool.h"
 
@@ -36,13 +36,10 @@ double millis_of(Duration time) {
 
 class BucketCheck {
  public:
-    // `s3` is the same store, or null for a directory.
-    BucketCheck(EventRunner& runner, object_store::Store& store, object_store::S3Store* s3,
-                Checksum checksum)
+    BucketCheck(EventRunner& runner, object_store::Store& store)
         : x_runner(runner),
           x_store(store),
-          x_s3(s3),
-          x_checksum(checksum),
+          x_http(dynamic_cast<object_store::HttpStore*>(&store)),
           x_prefix(fmt::format("millrace-check-{:016x}/", runner.loop().random().next())) {
         Bytes bytes(kPartBytesMin + kSmallBytes);
         std::ranges::generate(bytes, [&random = runner.loop().random()] {
@@ -65,6 +62,7 @@ class BucketCheck {
     }
 
     Status try_step(std::string_view name, Step step);
+    void report_rules(const Status& asked);
     Status expect_range(const std::string& key, Range range);
     Result<std::set<std::string>> listed();
     Result<Part> put_part(const Upload& upload, std::uint32_t number, Range range);
@@ -83,8 +81,7 @@ class BucketCheck {
 
     EventRunner& x_runner;
     Store& x_store;
-    object_store::S3Store* const x_s3;
-    const Checksum x_checksum;
+    object_store::HttpStore* const x_http;  // the same store, or null for a directory
     const std::string x_prefix;
     const std::string x_small = x_prefix + "small";
     const std::string x_large = x_prefix + "large";
@@ -97,6 +94,8 @@ class BucketCheck {
 int BucketCheck::run() {
     print_flushed("Checking {}/{}\n", x_store.name(), x_prefix);
     const Status written = try_step("put", &BucketCheck::put);
+    // The answers to the later steps may announce what the bucket does not tell here.
+    const Status asked = written ? call<void>(x_store, &Store::ask_for_rules) : Status();
     const std::array<std::pair<std::string_view, Step>, 7> steps{{
         {"get", &BucketCheck::get},
         {"ranged get", &BucketCheck::get_range},
@@ -108,7 +107,7 @@ int BucketCheck::run() {
     }};
     for (const auto& [name, step] : steps) {
         if (written && x_runner.interrupted() == 0 &&
-            (x_s3 != nullptr || step != &BucketCheck::wrong_checksum)) {
+            (x_http != nullptr || step != &BucketCheck::wrong_checksum)) {
             (void)try_step(name, step);
         }
     }
@@ -122,9 +121,29 @@ int BucketCheck::run() {
         print_flushed("The check was interrupted.\n");
         return exit_of_signals + x_runner.interrupted();
     }
+    if (written && x_http != nullptr) {
+        report_rules(asked);
+    }
     print_flushed("{} is {}ready for tiered storage.\n", x_store.name(),
                   x_failures == 0 ? "" : "not ");
     return x_failures == 0 ? exit_ok : exit_failed;
+}
+
+void BucketCheck::report_rules(const Status& asked) {
+    const object_store::BucketRules& rules = x_store.observed().rules;
+    x_failures += rules.expiry.empty() ? 0 : 1;
+    for (const std::string& rule : rules.all()) {
+        print_flushed("{:<8}rules: {}\n", rule == rules.expiry ? "FAILED" : "WARNING", rule);
+    }
+    if (!rules.lock.empty() || !rules.versioning.empty()) {
+        print_flushed("The bucket keeps the {} MiB that this check has written.\n",
+                      x_bytes.size() >> 20);
+    }
+    if (!asked) {
+        print_flushed("unknown rules: {}\n", asked.error().message);
+    } else if (rules.all().empty()) {
+        print_flushed("ok      rules\n");
+    }
 }
 
 Status BucketCheck::try_step(std::string_view name, Step step) {
@@ -225,6 +244,9 @@ Result<std::string> BucketCheck::multipart() {
 }
 
 Result<std::string> BucketCheck::abort() {
+    if (x_http != nullptr && x_http->service() == object_store::Service::azure) {
+        return "not needed, because Azure discards unfinished uploads after a week";
+    }
     const std::string key = x_prefix + "aborted";
     x_unfinished.insert(key);
     const Upload upload = TRY(call<Upload>(x_store, &Store::begin_upload, key));
@@ -245,19 +267,20 @@ Result<std::string> BucketCheck::abort() {
 
 Result<std::string> BucketCheck::wrong_checksum() {
     const auto rejects = [this](Checksum kind) {
-        return call<bool>(*x_s3, &object_store::S3Store::rejects_wrong_checksum, x_wrong, kind);
+        return call<bool>(*x_http, &object_store::HttpStore::rejects_wrong_checksum, x_wrong, kind);
     };
-    if (TRY(rejects(x_checksum))) {
-        return fmt::format("the store rejects a wrong {}", name_of(x_checksum));
+    const Checksum kind = x_http->checksum();
+    if (TRY(rejects(kind))) {
+        return fmt::format("the store rejects a wrong {}", name_of(kind));
     }
-    const Checksum other = x_checksum == Checksum::md5 ? Checksum::crc32c : Checksum::md5;
+    const Checksum other = kind == Checksum::md5 ? Checksum::crc32c : Checksum::md5;
     const std::string_view advice = rejects(other).value_or(false)
                                         ? "set millrace.bucket.checksum="
                                         : "use another store, because it is no better with ";
     return fail(Errc::malformed,
                 fmt::format("the store accepts an object with a wrong {}, so it would keep damaged "
                             "uploads; {}{}",
-                            name_of(x_checksum), advice, name_of(other)));
+                            name_of(kind), advice, name_of(other)));
 }
 
 Result<std::string> BucketCheck::remove() {
@@ -285,14 +308,12 @@ Result<int> check_bucket(object_store::Configuration configuration) {
     const auto files = runtime::make_posix_file_system();
     runtime::ThreadDiskPool threads(runner.loop(), 1);
     const runtime::Runtime runtime{runner.loop(), runner.network(), *files, threads};
-    if (auto* const s3 = std::get_if<object_store::S3Configuration>(&configuration)) {
-        s3->retry_time = kCheckRetryTime;
-        const auto store = TRY(object_store::open_s3_store(runtime, *s3));
-        return BucketCheck(runner, *store, store.get(), s3->checksum).run();
+    if (auto* const http = std::get_if<object_store::HttpConfiguration>(&configuration)) {
+        http->retry_time = kCheckRetryTime;
     }
-    const auto store = object_store::open_directory_store(
-        runtime, std::get<object_store::DirectoryConfiguration>(configuration));
-    return BucketCheck(runner, *store, nullptr, {}).run();
+    configure_log(LogLevel::error, LogFormat::automatic);  // the report says it all
+    const auto store = TRY(object_store::open_configured(runtime, configuration));
+    return BucketCheck(runner, *store).run();
 }
 
 }  // namespace millrace::cli

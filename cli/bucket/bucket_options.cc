@@ -7,8 +7,6 @@
 #include "cli/frame/input_file.h"
 #include "lib/base/unicode.h"
 #include "lib/java/config_providers.h"
-#include "lib/object_store/directory_store.h"
-#include "lib/object_store/s3_store.h"
 #include "lib/runtime/program.h"
 
 namespace millrace::cli {
@@ -32,17 +30,20 @@ void warn_of_misspelled(const ConfigSource& file) {
     }
 }
 
+// The providers of other settings may need files that only the broker's machine has.
+Result<ConfigSource> read_file_layer(const std::string& path, std::string_view prefix) {
+    auto entries = TRY(parse_input_file(path, parse_properties));
+    std::erase_if(entries, [prefix](const Property& entry) {
+        return !entry.key.starts_with(prefix) && !entry.key.starts_with("config.providers");
+    });
+    return ConfigSource{.name = path, .entries = std::move(entries)};
+}
+
 // The file, and then the options.
 Result<std::vector<ConfigSource>> read_layers(const Options& options) {
     std::vector<ConfigSource> layers;
     if (const auto path = options.text("config")) {
-        auto entries = TRY(parse_input_file(*path, parse_properties));
-        // The providers of other settings may need files that only the broker's machine has.
-        std::erase_if(entries, [](const Property& entry) {
-            return !entry.key.starts_with(kSettingPrefix) &&
-                   !entry.key.starts_with("config.providers");
-        });
-        layers.push_back({.name = *path, .entries = std::move(entries)});
+        layers.push_back(TRY(read_file_layer(*path, kSettingPrefix)));
         warn_of_misspelled(layers.front());
     }
     ConfigSource given{.origin = "the command line"};
@@ -64,7 +65,7 @@ Result<std::vector<ConfigSource>> read_layers(const Options& options) {
     return layers;
 }
 
-Result<object_store::Configuration> configuration_of(const std::vector<ConfigSource>& layers) {
+Result<object_store::SettingSource> settings_in(const std::vector<ConfigSource>& layers) {
     std::map<std::string, std::string, std::less<>> values;
     for (const ConfigSource& layer : layers) {
         for (const Property& entry : layer.entries) {
@@ -77,10 +78,14 @@ Result<object_store::Configuration> configuration_of(const std::vector<ConfigSou
             values[entry.key] = entry.value;
         }
     }
-    auto configuration = object_store::read_configuration([&values](std::string_view name) {
+    return object_store::SettingSource([values](std::string_view name) {
         const auto found = values.find(name);
         return found == values.end() ? std::nullopt : std::optional(found->second);
     });
+}
+
+Result<object_store::Configuration> configuration_of(const std::vector<ConfigSource>& layers) {
+    auto configuration = object_store::read_configuration(TRY(settings_in(layers)));
     if (!configuration) {
         return fail(Errc::invalid_argument,
                     kafka::hide_provided_values(configuration.error().message, layers));
@@ -94,13 +99,19 @@ Result<object_store::Configuration> read_bucket_options(const Options& options) 
     return configuration_of(TRY(read_layers(options)));
 }
 
+Result<std::optional<std::string>> read_config_value(const Options& options,
+                                                     std::string_view name) {
+    std::vector<ConfigSource> layers;
+    if (const auto path = options.text("config")) {
+        layers.push_back(TRY(read_file_layer(*path, name)));
+        TRY(kafka::resolve_variables(layers, {read_text_file, runtime::read_environment()}));
+    }
+    return TRY(settings_in(layers))(name);
+}
+
 Result<std::unique_ptr<object_store::Store>> open_bucket(
     const runtime::Runtime& runtime, const object_store::Configuration& configuration) {
-    if (const auto* const s3 = std::get_if<object_store::S3Configuration>(&configuration)) {
-        return TRY(object_store::open_s3_store(runtime, *s3));
-    }
-    return object_store::open_directory_store(
-        runtime, std::get<object_store::DirectoryConfiguration>(configuration));
+    return object_store::open_configured(runtime, configuration);
 }
 
 }  // namespace millrace::cli

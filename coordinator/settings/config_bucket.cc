@@ -128,7 +128,7 @@ void add_bucket_keys(std::vector<ConfigKey>& keys) {
     };
     keys.insert(keys.end(), own.begin(), own.end());
     for (const std::string& name : store_keys()) {
-        const bool is_secret = name.ends_with(".secret.access.key") || name.ends_with(".token");
+        const bool is_secret = name.ends_with(".key") || name.ends_with(".token");
         keys.push_back(
             {.name = name,
              .type = is_secret ? T::password : T::text,

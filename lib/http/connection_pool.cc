@@ -11,6 +11,12 @@ namespace millrace::runtime {
 namespace {
 
 constexpr Duration kProgressCheck = 1s;
+constexpr Duration kPooledAgeMax = std::chrono::minutes(5);
+
+bool shows_sick_server(const Result<ReceivedResponse>& answer) {
+    return !answer || (answer->status >= 500 && answer->status != 501) || answer->status == 408 ||
+           answer->status == 429;
+}
 
 std::string request_head(const HttpRequest& request) {
     std::string target = request_target(request);
@@ -51,7 +57,9 @@ class ConnectionPool::Connection final : private StreamHandler {
     Connection& operator=(const Connection&) = delete;
 
     bool is_free() const { return !x_call; }
-    bool is_open() const { return x_stream && x_is_reusable; }
+    bool is_open() const {
+        return x_stream && x_is_reusable && x_generation == x_pool.x_generation;
+    }
 
     void start(HttpCall call) {
         x_loop.cancel(x_timer);
@@ -62,6 +70,8 @@ class ConnectionPool::Connection final : private StreamHandler {
             return;
         }
         x_stream.reset();
+        x_generation = x_pool.x_generation;
+        x_opened = x_loop.now();
         x_pool.x_network.connect(x_pool.x_server, x_pool.x_limits.connect_timeout,
                                  x_life.guard([this](Result<std::unique_ptr<Stream>> stream) {
                                      if (!stream) {
@@ -170,6 +180,13 @@ class ConnectionPool::Connection final : private StreamHandler {
         x_loop.cancel(x_timer);
         x_parser.reset();
         x_is_reusable = x_is_reusable && answer.has_value();
+        if (x_pool.x_limits.has_many_servers && x_stream) {
+            x_is_reusable = x_is_reusable && x_loop.now() - x_opened < kPooledAgeMax;
+            if (shows_sick_server(answer) && x_generation == x_pool.x_generation) {
+                x_pool.x_generation += 1;
+                x_pool.x_network.avoid(x_pool.x_server, x_stream->peer());
+            }
+        }
         x_loop.post(x_life.guard([this, answer = std::move(answer)]() mutable {
             auto done = std::move(x_call->done);
             x_call.reset();
@@ -190,6 +207,8 @@ class ConnectionPool::Connection final : private StreamHandler {
     std::optional<HttpResponseParser> x_parser;  // while an answer is awaited
     bool x_is_reusable = false;
     bool x_may_repeat = false;
+    std::uint64_t x_generation = 0;
+    Instant x_opened;
     Instant x_started;
     Instant x_progressed;
     std::size_t x_queued = 0;  // at the last check

@@ -49,6 +49,9 @@ struct PoolLimits {
     Duration connect_timeout = kHttpSilenceMax;  // with the TLS handshake
     // S3 closes a connection that was idle for 20 s, and our own servers after 60 s.
     Duration idle_max = 15s;
+    // The name stands for many servers. A connection is then used for five minutes at most. After a
+    // failure or a sign of overload, all are replaced, and the name's next address is tried first.
+    bool has_many_servers = false;
 };
 
 class ConnectionPool {
@@ -73,6 +76,7 @@ class ConnectionPool {
     const PoolLimits x_limits;
     std::vector<std::unique_ptr<Connection>> x_connections;
     std::deque<HttpCall> x_waiting;
+    std::uint64_t x_generation = 0;  // connections of an earlier one take no further call
     Life x_life;
 };
 

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "lib/base/base64.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
@@ -18,15 +19,19 @@ namespace {
 struct SettingRow {
     std::string_view name;
     std::string_view preset = {};
-    std::string_view credentials = {};  // the only kind that uses the setting
+    std::string_view credentials = {};  // the kinds that use the setting, unless all do
 };
+
+constexpr std::string_view kSigningKinds = "static, file, web-identity, container, instance";
+constexpr std::string_view kS3Kinds = "static, file, web-identity, container, instance, google";
+constexpr std::string_view kAzureKinds = "azure-key, azure-identity";
 
 constexpr std::array kSettingRows{
     SettingRow{"url"},
     SettingRow{"endpoint"},
-    SettingRow{"region", "us-east-1"},
-    SettingRow{"path.style", "true"},
-    SettingRow{"checksum", "crc32c"},
+    SettingRow{"region", "us-east-1", kSigningKinds},
+    SettingRow{"path.style", "true", kS3Kinds},
+    SettingRow{"checksum", "crc32c", kS3Kinds},
     SettingRow{"ssl.ca.location"},
     SettingRow{"credentials", "static"},
     SettingRow{"access.key.id", "", "static"},
@@ -37,6 +42,16 @@ constexpr std::array kSettingRows{
     SettingRow{"role.arn", "", "web-identity"},
     SettingRow{"web.identity.token.file", "", "web-identity"},
     SettingRow{"sts.endpoint", "", "web-identity"},
+    SettingRow{"credentials.endpoint", "", "container, instance, google, azure-identity"},
+    SettingRow{"credentials.token.file", "", "container, azure-identity"},
+    SettingRow{"azure.account", "", kAzureKinds},
+    SettingRow{"azure.account.key", "", "azure-key"},
+    SettingRow{"azure.account.key.file", "", "azure-key"},
+    SettingRow{"azure.tenant.id", "", "azure-identity"},
+    SettingRow{"azure.client.id", "", "azure-identity"},
+    SettingRow{"kms.key.id", "", kS3Kinds},
+    SettingRow{"proxy"},
+    SettingRow{"proxy.credentials.file"},
 };
 
 // The value of every setting, by its name without the prefix.
@@ -69,75 +84,118 @@ Result<std::string> required(const Values& values, std::string_view name, std::s
     return values.at(name);
 }
 
+bool is_one_of(const std::string& value, std::string_view choices) {
+    return std::ranges::count(words_of(choices, ", "), value) > 0;
+}
+
 Result<std::string> choice(const Values& values, std::string_view name, std::string_view choices) {
     std::string value = lower_case(values.at(name));
-    const std::vector<std::string> allowed = words_of(choices, ", ");
-    if (std::ranges::find(allowed, value) == allowed.end()) {
+    if (!is_one_of(value, choices)) {
         return fail_setting(name, fmt::format("is '{}', but must be one of {}",
                                               unicode::excerpt(values.at(name)), choices));
     }
     return value;
 }
 
-// A URL is not quoted, because it may have a password in it.
+// A URL is not quoted, because it may have a password in it. It may have a path if `path` is given.
 Result<runtime::ServerUrl> read_server(const Values& values, std::string_view name,
-                                       std::string_view by) {
-    const std::string url = TRY(required(values, name, by));
+                                       std::string_view by, std::string* path = nullptr) {
+    std::string url = TRY(required(values, name, by));
+    const std::size_t slash = url.find('/', std::string_view("https://").size());
+    if (path != nullptr && slash != std::string::npos && !url.contains(' ')) {
+        *path = url.substr(slash);
+        url.resize(slash);
+    }
     const auto secure = after_scheme(url, "https://");
     const std::string host(secure.value_or(after_scheme(url, "http://").value_or("")));
     const bool has_port = host.contains(':') && !host.ends_with(']');
     const auto address =
         runtime::Endpoint::parse(has_port ? host : host + (secure ? ":443" : ":80"));
     if (!address || address->port == 0 || !is_name_of(address->host, "-._:")) {
-        return fail_setting(name,
-                            "must be http://HOST[:PORT] or https://HOST[:PORT], without a user, "
-                            "a bucket or a path");
+        return fail_setting(
+            name, fmt::format("must be http://HOST[:PORT] or https://HOST[:PORT], without a user{}",
+                              path != nullptr ? "" : ", a bucket or a path"));
     }
     return runtime::ServerUrl{{lower_case(address->host), address->port}, secure.has_value()};
 }
 
-Status read_credentials(const Values& values, S3Configuration& s3) {
-    const std::string kind = TRY(choice(values, "credentials", "static, file, web-identity"));
+Result<TokenService> read_token_service(const Values& values, const std::string& kind,
+                                        const std::string& by) {
+    using enum TokenService::Kind;
+    TokenService service;
+    if (kind == "web-identity") {
+        service.identity = TRY(required(values, "role.arn", by));
+        service.token.path = TRY(required(values, "web.identity.token.file", by));
+        service.token.setting = "millrace.bucket.web.identity.token.file";
+        service.server = TRY(read_server(values, "sts.endpoint", by));
+        return service;
+    }
+    const std::map<std::string, TokenService::Kind> kinds{{"container", container},
+                                                          {"instance", instance},
+                                                          {"google", google},
+                                                          {"azure-identity", azure}};
+    service.kind = kinds.at(kind);
+    service.token = {values.at("credentials.token.file"), "millrace.bucket.credentials.token.file"};
+    service.server = TRY(read_server(values, "credentials.endpoint", by,
+                                     service.kind == container ? &service.path : nullptr));
+    if (service.kind == azure) {
+        TRY(required(values, "credentials.token.file", by));
+        service.identity = TRY(required(values, "azure.client.id", by));
+        const std::string tenant = TRY(required(values, "azure.tenant.id", by));
+        if (!is_name_of(tenant, "-.")) {
+            return fail_setting("azure.tenant.id", "may have only letters, digits, '-' and '.'");
+        }
+        service.path = "/" + tenant;
+    }
+    return service;
+}
+
+Result<CredentialOrigin> read_account_key(const Values& values) {
+    const std::string& key = values.at("azure.account.key");
+    const std::string& path = values.at("azure.account.key.file");
+    if (key.empty() == path.empty()) {
+        return fail_setting("azure.account.key",
+                            "or millrace.bucket.azure.account.key.file must be set, but not both");
+    }
+    if (key.empty()) {
+        return SecretFile{path, "millrace.bucket.azure.account.key.file", true};
+    }
+    if (!from_base64(key)) {
+        return fail_setting("azure.account.key",
+                            "must be the key in base64, and not a connection string");
+    }
+    return Credentials{.secret_access_key = key};
+}
+
+Result<CredentialOrigin> read_credentials(const Values& values, const std::string& kind) {
     const std::string by = fmt::format("{}credentials={}", kSettingPrefix, kind);
     for (const SettingRow& row : kSettingRows) {
-        if (!row.credentials.empty() && row.credentials != kind &&
+        if (!row.credentials.empty() && !is_one_of(kind, row.credentials) &&
             values.at(row.name) != row.preset) {
             return fail_setting(
-                row.name, fmt::format("does not fit {}; remove it, or set {}credentials={}", by,
-                                      kSettingPrefix, row.credentials));
+                row.name,
+                fmt::format("does not fit {}; remove it, or set {}credentials{}{}", by,
+                            kSettingPrefix, row.credentials.contains(',') ? " to one of " : "=",
+                            row.credentials));
         }
     }
     if (kind == "file") {
         std::string path = TRY(required(values, "credentials.file", by));
-        s3.credentials = CredentialsFile{std::move(path), values.at("credentials.profile")};
-    } else if (kind == "web-identity") {
-        WebIdentity identity;
-        identity.role_arn = TRY(required(values, "role.arn", by));
-        identity.token_path = TRY(required(values, "web.identity.token.file", by));
-        identity.sts = TRY(read_server(values, "sts.endpoint", by));
-        s3.credentials = std::move(identity);
-    } else {
-        Credentials keys{.session_token = values.at("session.token")};
-        keys.access_key_id = TRY(required(values, "access.key.id", by));
-        keys.secret_access_key = TRY(required(values, "secret.access.key", by));
-        s3.credentials = std::move(keys);
+        return CredentialsFile{std::move(path), values.at("credentials.profile")};
     }
-    return {};
+    if (kind == "azure-key") {
+        return read_account_key(values);
+    }
+    if (kind != "static") {
+        return TRY(read_token_service(values, kind, by));
+    }
+    Credentials keys{.session_token = values.at("session.token")};
+    keys.access_key_id = TRY(required(values, "access.key.id", by));
+    keys.secret_access_key = TRY(required(values, "secret.access.key", by));
+    return keys;
 }
 
-Result<Configuration> read_s3(const Values& values, std::string_view location) {
-    S3Configuration s3;
-    const std::vector<std::string_view> parts = split_text(location, '/', 2);
-    if (!is_name_of(parts[0], "-._") || parts[0].starts_with('.')) {
-        return fail_setting("url",
-                            "must be s3://BUCKET[/PREFIX], where the bucket has only letters, "
-                            "digits, '-', '.' and '_'; the server goes into "
-                            "millrace.bucket.endpoint");
-    }
-    s3.url = fmt::format("s3://{}", location);
-    s3.bucket = parts[0];
-    s3.prefix = parts.size() > 1 ? fmt::format("{}/", parts[1]) : "";
-    TRY(with_context("millrace.bucket.url has an unusable prefix", check_prefix(s3.prefix)));
+Status read_s3(const Values& values, HttpConfiguration& s3) {
     s3.server = TRY(read_server(values, "endpoint", "a URL with s3://"));
     s3.is_path_style = TRY(choice(values, "path.style", "true, false")) == "true";
     if (!s3.is_path_style) {
@@ -151,16 +209,77 @@ Result<Configuration> read_s3(const Values& values, std::string_view location) {
         return fail_setting("region", fmt::format("is '{}', but must be a name such as us-east-1",
                                                   unicode::excerpt(s3.region)));
     }
-    const bool is_md5 = TRY(choice(values, "checksum", "crc32c, md5")) == "md5";
+    const std::string kind = TRY(choice(values, "credentials", kS3Kinds));
+    s3.service = kind == "google" ? Service::google : Service::s3;
+    const bool is_md5 = TRY(choice(values, "checksum", "crc32c, md5")) == "md5" || kind == "google";
     s3.checksum = is_md5 ? Checksum::md5 : Checksum::crc32c;
-    TRY(read_credentials(values, s3));
-    s3.ca_path = values.at("ssl.ca.location");
-    const auto* const identity = std::get_if<WebIdentity>(&s3.credentials);
-    if (!s3.ca_path.empty() && !s3.server.has_tls && !(identity && identity->sts.has_tls)) {
+    s3.kms_key = values.at("kms.key.id");
+    s3.credentials = TRY(read_credentials(values, kind));
+    return {};
+}
+
+Status read_azure(const Values& values, HttpConfiguration& azure) {
+    constexpr std::string_view kBy = "a URL with az://";
+    azure.service = Service::azure;
+    if (azure.prefix.contains('\\') || azure.prefix.contains("./")) {
+        return fail_setting("url",
+                            "has a backslash, or a part that ends with '.', which Azure changes");
+    }
+    azure.account = TRY(required(values, "azure.account", kBy));
+    if (!is_name_of(azure.account, "")) {
+        return fail_setting("azure.account", "must be the account's name of letters and digits");
+    }
+    azure.server = TRY(read_server(values, "endpoint", kBy, &azure.root));
+    azure.root.resize(azure.root.find_last_not_of('/') + 1);
+    if (!azure.root.empty() && azure.root != "/" + azure.account) {
+        return fail_setting("endpoint",
+                            "may have no path but the account's name; the container goes into "
+                            "millrace.bucket.url");
+    }
+    const std::string kind = TRY(choice(values, "credentials", kAzureKinds));
+    azure.credentials = TRY(read_credentials(values, kind));
+    return {};
+}
+
+Status read_proxy(const Values& values, HttpConfiguration& http) {
+    http.proxy_login = {values.at("proxy.credentials.file"),
+                        "millrace.bucket.proxy.credentials.file"};
+    if (values.at("proxy").empty() && http.proxy_login.path.empty()) {
+        return {};
+    }
+    const auto proxy = read_server(values, "proxy", "");
+    if (!proxy || proxy->has_tls) {
+        return fail_setting("proxy",
+                            "must be http://HOST[:PORT]; a user and a password go into the file of "
+                            "millrace.bucket.proxy.credentials.file");
+    }
+    http.proxy = proxy->address;
+    return {};
+}
+
+Result<Configuration> read_service(const Values& values, std::string_view scheme,
+                                   std::string_view location) {
+    HttpConfiguration http;
+    const std::vector<std::string_view> parts = split_text(location, '/', 2);
+    if (!is_name_of(parts[0], "-._") || parts[0].starts_with('.')) {
+        return fail_setting(
+            "url", fmt::format("must be {}BUCKET[/PREFIX], where the bucket has only letters, "
+                               "digits, '-', '.' and '_'; the server goes into "
+                               "millrace.bucket.endpoint",
+                               scheme));
+    }
+    http.url = fmt::format("{}{}", scheme, location);
+    http.bucket = parts[0];
+    http.prefix = parts.size() > 1 ? fmt::format("{}/", parts[1]) : "";
+    TRY(with_context("millrace.bucket.url has an unusable prefix", check_prefix(http.prefix)));
+    TRY(scheme == "az://" ? read_azure(values, http) : read_s3(values, http));
+    TRY(read_proxy(values, http));
+    http.ca_path = values.at("ssl.ca.location");
+    if (!http.ca_path.empty() && !http.uses_tls()) {
         return fail_setting("ssl.ca.location",
                             "does not fit an endpoint with http://; remove it, or use https://");
     }
-    return Configuration(std::move(s3));
+    return Configuration(std::move(http));
 }
 
 Result<Configuration> read_directory(const Values& values, std::string_view path) {
@@ -179,6 +298,11 @@ Result<Configuration> read_directory(const Values& values, std::string_view path
 }
 
 }  // namespace
+
+bool HttpConfiguration::uses_tls() const {
+    const auto* const tokens = std::get_if<TokenService>(&credentials);
+    return server.has_tls || (tokens != nullptr && tokens->server.has_tls);
+}
 
 std::vector<std::string_view> setting_names() {
     std::vector<std::string_view> names;
@@ -200,13 +324,16 @@ Result<Configuration> read_configuration(const SettingSource& source) {
         }
         values[row.name] = value.empty() ? row.preset : value;
     }
-    if (const auto location = after_scheme(values["url"], "s3://")) {
-        return read_s3(values, *location);
+    for (const std::string_view scheme : {"s3://", "az://"}) {
+        if (const auto location = after_scheme(values["url"], scheme)) {
+            return read_service(values, scheme, *location);
+        }
     }
     if (const auto path = after_scheme(values["url"], "file://")) {
         return read_directory(values, *path);
     }
-    return fail_setting("url", "must be s3://BUCKET[/PREFIX] or file:///DIRECTORY");
+    return fail_setting(
+        "url", "must be s3://BUCKET[/PREFIX], az://CONTAINER[/PREFIX] or file:///DIRECTORY");
 }
 
 }  // namespace millrace::object_store

@@ -1,11 +1,9 @@
 #include "lib/object_store/credential_source.h"
 
-#include <algorithm>
-
+#include "lib/base/base64.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/saved_text.h"
 #include "lib/object_store/credentials_file.h"
-#include "lib/object_store/refusals.h"
 
 namespace millrace::object_store {
 namespace {
@@ -13,23 +11,21 @@ namespace {
 constexpr std::uint64_t kCredentialsBytesMax = 1 << 20;
 constexpr Duration kFileReadPeriod = 30s;
 constexpr Duration kRestAfterFetch = 1s;
-// Longer than STS may take to accept a connection and to answer.
+// Longer than a service may take to accept a connection and to answer.
 constexpr Duration kFetchWaitMax = 25s;
 constexpr Duration kRenewalAfterFailure = 10s;
 // The keys of a file are used for as long as no newer ones can be read.
 constexpr Duration kFileKeysLife = std::chrono::years(10);
-// The bounds for the life of a role's keys, which a clock that is off would distort.
-constexpr std::int64_t kRoleMillisMin = 60'000;
-constexpr std::int64_t kRoleMillisMax = 12L * 3'600'000;
 
 }  // namespace
 
-CredentialSource::CredentialSource(runtime::Runtime runtime, runtime::Network& secure,
-                                   runtime::ThreadGroup group, const S3Configuration& configuration)
-    : x_runtime(runtime), x_group(group), x_origin(configuration.credentials) {
-    if (const auto* const identity = std::get_if<WebIdentity>(&x_origin)) {
-        x_sts = std::make_unique<runtime::ConnectionPool>(
-            runtime.loop, identity->sts.has_tls ? secure : runtime.network, identity->sts.address);
+CredentialSource::CredentialSource(runtime::Runtime runtime, runtime::Network& network,
+                                   runtime::ThreadGroup group, CredentialOrigin origin)
+    : x_runtime(runtime), x_group(group), x_origin(std::move(origin)) {
+    if (const auto* const service = std::get_if<TokenService>(&x_origin)) {
+        x_service = std::make_unique<runtime::ConnectionPool>(
+            runtime.loop, network, service->server.address,
+            runtime::PoolLimits{.has_many_servers = true});
     }
 }
 
@@ -62,7 +58,7 @@ void CredentialSource::renew(Done done) {
             x_patience = x_runtime.loop.run_after(kFetchWaitMax, x_life.guard([this] {
                 x_error = {Errc::timed_out,
                            fmt::format("the credentials were not read within {} s; check the mount "
-                                       "of their file",
+                                       "of their file, or their server",
                                        kFetchWaitMax / 1s)};
                 answer_waiting();
             }));
@@ -74,84 +70,81 @@ void CredentialSource::renew(Done done) {
 }
 
 void CredentialSource::fetch() {
-    if (x_is_fetching || x_runtime.loop.now() < x_resting_until) {
+    if (x_is_fetching || x_runtime.loop.now() < x_resting_until ||
+        std::holds_alternative<Credentials>(x_origin)) {
         return;
     }
+    x_is_fetching = true;
     if (const auto* const file = std::get_if<CredentialsFile>(&x_origin)) {
-        read_text(file->path, "credentials.file", [this, file](const Result<std::string>& text) {
-            const Result<Credentials> read =
-                text ? with_context("the credentials file " + file->path,
-                                    read_credentials_file(*text, file->profile))
-                     : fail(text.error());
+        read_text(file->path, "millrace.bucket.credentials.file", [this, file](const auto& text) {
+            const Result<Credentials> read = with_context(
+                "the credentials file " + file->path, read_credentials_file(text, file->profile));
             if (read) {
                 succeed(*read, kFileReadPeriod, kFileKeysLife);
             } else {
                 give_up(read.error());
             }
         });
-    } else if (const auto* const identity = std::get_if<WebIdentity>(&x_origin)) {
-        read_text(identity->token_path, "web.identity.token.file",
-                  [this, identity](const Result<std::string>& text) {
-                      const std::string token = text ? decode_saved_value(*text).value_or("") : "";
-                      if (!text) {
-                          give_up(text.error());
-                      } else if (token.empty()) {
-                          give_up({Errc::invalid_argument,
-                                   fmt::format("{} has no web identity token in its first line",
-                                               identity->token_path)});
-                      } else {
-                          assume_role(*identity, token);
-                      }
-                  });
+    } else if (const auto* const service = std::get_if<TokenService>(&x_origin)) {
+        read_secret(service->token, [this, service](const std::string& token) {
+            ask_service(std::make_shared<TokenExchange>(*service, token));
+        });
+    } else {
+        read_secret(std::get<SecretFile>(x_origin), [this](const std::string& secret) {
+            succeed({.secret_access_key = secret}, kFileReadPeriod, kFileKeysLife);
+        });
     }
 }
 
-void CredentialSource::read_text(const std::string& path, std::string_view setting,
-                                 Store::Done<std::string> then) {
-    x_is_fetching = true;
-    const auto text = std::make_shared<Result<std::string>>();
-    x_runtime.disk.submit_to(
-        x_group,
-        [text, path, setting, &files = x_runtime.files] {
-            const Result<Bytes> bytes = files.read_file(path, kCredentialsBytesMax);
-            if (bytes) {
-                *text = to_text(*bytes);
-            } else {
-                *text = fail(
-                    Errc::invalid_argument,
-                    fmt::format("{}; check {}{}", bytes.error().message, kSettingPrefix, setting));
-            }
-        },
-        x_life.guard([text, then = std::move(then)]() mutable { then(std::move(*text)); }));
-}
-
-void CredentialSource::assume_role(const WebIdentity& identity, const std::string& token) {
-    const std::string form = fmt::format(
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName=millrace&"
-        "WebIdentityToken={}",
-        runtime::percent_encode(identity.role_arn), runtime::percent_encode(token));
-    const runtime::HttpRequest request{
-        .method = "POST",
-        .headers = {{"host", identity.sts.host()},
-                    {"content-type", "application/x-www-form-urlencoded"}},
-        .body = form};
-    auto done = [this, token](const Result<runtime::ReceivedResponse>& answer) {
-        if (!answer) {
-            give_up(refusal_of(answer.error(), "millrace.bucket.sts.endpoint").error);
-        } else if (!answer->is_success()) {
-            give_up(sts_error_of(*answer, token));
-        } else if (const auto role = with_context("STS", read_assumed_role(answer->text()))) {
-            const Duration life = std::chrono::milliseconds(
-                std::clamp(role->expiry.millis - x_runtime.loop.wall_now().millis, kRoleMillisMin,
-                           kRoleMillisMax));
-            succeed(role->credentials, life / 2, life);
+void CredentialSource::read_text(const std::string& path, std::string_view setting, WithText then) {
+    const auto bytes = std::make_shared<Result<Bytes>>();
+    auto read = [bytes, path, &files = x_runtime.files] {
+        *bytes = files.read_file(path, kCredentialsBytesMax);
+    };
+    auto done = [this, bytes, setting, then = std::move(then)]() mutable {
+        if (*bytes) {
+            then(to_text(**bytes));
         } else {
-            give_up(role.error());
+            give_up({Errc::invalid_argument,
+                     fmt::format("{}; check {}", bytes->error().message, setting)});
         }
     };
-    x_sts->send({.request = request,
-                 .start_by = x_runtime.loop.now() + runtime::kHttpSilenceMax,
-                 .done = std::move(done)});
+    x_runtime.disk.submit_to(x_group, std::move(read), x_life.guard(std::move(done)));
+}
+
+void CredentialSource::read_secret(const SecretFile& file, WithText then) {
+    if (file.path.empty()) {
+        then("");
+        return;
+    }
+    auto check = [this, &file, then = std::move(then)](const std::string& text) mutable {
+        const std::string secret = decode_saved_value(text).value_or("");
+        if (secret.empty() || (file.is_base64 && !from_base64(secret))) {
+            give_up({Errc::invalid_argument,
+                     fmt::format("{} has no {} in its first line; check {}", file.path,
+                                 file.is_base64 ? "key in base64" : "text", file.setting)});
+        } else {
+            then(secret);
+        }
+    };
+    read_text(file.path, file.setting, std::move(check));
+}
+
+void CredentialSource::ask_service(const std::shared_ptr<TokenExchange>& exchange) {
+    auto done = [this, exchange](const Result<runtime::ReceivedResponse>& answer) {
+        const auto read = exchange->read(answer, x_runtime.loop.wall_now());
+        if (!read) {
+            give_up(read.error());
+        } else if (const std::optional<Grant>& grant = *read) {
+            succeed(grant->credentials, grant->life / 2, grant->life);
+        } else {
+            ask_service(exchange);
+        }
+    };
+    x_service->send({.request = exchange->request(),
+                     .is_repeatable = true,
+                     .start_by = x_runtime.loop.now() + runtime::kHttpSilenceMax,
+                     .done = std::move(done)});
 }
 
 void CredentialSource::succeed(const Credentials& credentials, Duration renew_after,

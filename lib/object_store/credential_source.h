@@ -1,5 +1,5 @@
-// The credentials that requests are signed with. Those of a file or of STS are fetched again when
-// they are used after some time, and after a refusal.
+// The credentials that requests are signed with. Those of a file or a service are fetched again
+// when they are used after some time, and after a refusal.
 #pragma once
 
 #include <memory>
@@ -7,18 +7,19 @@
 #include <vector>
 
 #include "lib/http/connection_pool.h"
-#include "lib/object_store/configuration.h"
+#include "lib/object_store/token_exchange.h"
+#include "lib/runtime/runtime.h"
 
 namespace millrace::object_store {
 
 class CredentialSource {
  public:
     // Errors: invalid_argument if somebody must act, and otherwise one that may pass.
-    using Done = Store::Done<Credentials>;
+    using Done = std::move_only_function<void(Result<Credentials>)>;
 
-    // `secure` is the network for an STS with TLS. Files are read in `group`.
-    CredentialSource(runtime::Runtime runtime, runtime::Network& secure, runtime::ThreadGroup group,
-                     const S3Configuration& configuration);
+    // A service is reached over `network`. Files are read in `group`.
+    CredentialSource(runtime::Runtime runtime, runtime::Network& network,
+                     runtime::ThreadGroup group, CredentialOrigin origin);
 
     // `done` may run at once, and must not destroy this object. Callers bound their calls.
     void get(Done done);
@@ -26,10 +27,13 @@ class CredentialSource {
     void renew(Done done);
 
  private:
+    using WithText = std::move_only_function<void(const std::string&)>;
+
     void fetch();
-    void read_text(const std::string& path, std::string_view setting,
-                   Store::Done<std::string> then);
-    void assume_role(const WebIdentity& identity, const std::string& token);
+    // These two end the fetch if they fail.
+    void read_text(const std::string& path, std::string_view setting, WithText then);
+    void read_secret(const SecretFile& file, WithText then);
+    void ask_service(const std::shared_ptr<TokenExchange>& exchange);
     void succeed(const Credentials& credentials, Duration renew_after, Duration valid_for);
     void give_up(const Error& error);
     Result<Credentials> present() const;
@@ -38,8 +42,8 @@ class CredentialSource {
 
     const runtime::Runtime x_runtime;
     const runtime::ThreadGroup x_group;
-    const decltype(S3Configuration::credentials) x_origin;
-    std::unique_ptr<runtime::ConnectionPool> x_sts;
+    const CredentialOrigin x_origin;
+    std::unique_ptr<runtime::ConnectionPool> x_service;
     Credentials x_credentials;
     Error x_error;  // of the last fetch
     Instant x_valid_until;

@@ -5,6 +5,7 @@
 #include "lib/base/log.h"
 #include "lib/object_store/keys.h"
 #include "lib/object_store/object_files.h"
+#include "lib/object_store/observer.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::object_store {
@@ -26,10 +27,16 @@ class DirectoryStore final : public Store {
           x_writes{runtime.disk.new_group("bucket-write", kFileThreads)} {}
 
     const std::string& name() const override { return x_url; }
+    const Observations& observed() const override { return x_observer.observed(); }
+
+    // A directory has no rules.
+    void ask_for_rules(Done<void> done) override {
+        x_runtime.loop.post(x_life.guard([done = std::move(done)]() mutable { done({}); }));
+    }
 
     void put(const std::string& key, SharedBytes body, Done<void> done) override {
         collect_if_due();
-        const Job job{"write", key, check_key(key), x_writes, body.size()};
+        const Job job{Access::write, "write", key, check_key(key), x_writes, body.size()};
         run<void>(job, std::move(done),
                   [key, body = std::move(body), stamp = new_stamp()](const ObjectFiles& files) {
                       return files.put(key, body.view(), stamp);
@@ -38,30 +45,32 @@ class DirectoryStore final : public Store {
 
     void get(const std::string& key, std::uint64_t bytes_max, Done<SharedBytes> done) override {
         run<SharedBytes>(
-            {"read", key, check_key(key), x_reads}, std::move(done),
+            {Access::read, "read", key, check_key(key), x_reads}, std::move(done),
             [key, bytes_max](const ObjectFiles& files) { return files.get(key, bytes_max); });
     }
 
     void get_range(const std::string& key, Range range, Done<SharedBytes> done) override {
-        run<SharedBytes>(
-            {"read", key, check_range(key, range), x_reads, range.size}, std::move(done),
-            [key, range](const ObjectFiles& files) { return files.get_range(key, range); });
+        run<SharedBytes>({Access::read, "read", key, check_range(key, range), x_reads, range.size},
+                         std::move(done), [key, range](const ObjectFiles& files) {
+                             return files.get_range(key, range);
+                         });
     }
 
     void size_of(const std::string& key, Done<std::uint64_t> done) override {
-        run<std::uint64_t>({"find the size of", key, check_key(key), x_reads}, std::move(done),
+        run<std::uint64_t>({Access::read, "find the size of", key, check_key(key), x_reads},
+                           std::move(done),
                            [key](const ObjectFiles& files) { return files.size_of(key); });
     }
 
     void list(const std::string& prefix, const std::string& token, Done<Listing> done) override {
         run<Listing>(
-            {"list", prefix, check_prefix(prefix), x_reads}, std::move(done),
+            {Access::read, "list", prefix, check_prefix(prefix), x_reads}, std::move(done),
             [prefix, token](const ObjectFiles& files) { return files.list(prefix, token); });
     }
 
     void remove(std::vector<std::string> keys, Done<void> done) override {
         collect_if_due();
-        const Job job{"delete objects in", "", check_keys(keys), x_writes};
+        const Job job{Access::removal, "delete objects in", "", check_keys(keys), x_writes};
         run<void>(job, std::move(done), [keys = std::move(keys)](const ObjectFiles& files) {
             return files.remove(keys);
         });
@@ -69,16 +78,16 @@ class DirectoryStore final : public Store {
 
     void begin_upload(const std::string& key, Done<Upload> done) override {
         collect_if_due();
-        run<Upload>({"begin the upload of", key, check_key(key), x_writes}, std::move(done),
-                    [key, stamp = new_stamp()](const ObjectFiles& files) {
+        run<Upload>({Access::write, "begin the upload of", key, check_key(key), x_writes},
+                    std::move(done), [key, stamp = new_stamp()](const ObjectFiles& files) {
                         return files.begin_upload(key, stamp);
                     });
     }
 
     void put_part(const Upload& upload, std::uint32_t number, SharedBytes body,
                   Done<Part> done) override {
-        const Job job{"write a part of", upload.key, check_part(upload, number), x_writes,
-                      body.size()};
+        const Job job{Access::write, "write a part of", upload.key, check_part(upload, number),
+                      x_writes,      body.size()};
         run<Part>(job, std::move(done),
                   [upload, number, body = std::move(body)](const ObjectFiles& files) {
                       return files.put_part(upload, number, body.view());
@@ -86,8 +95,9 @@ class DirectoryStore final : public Store {
     }
 
     void complete_upload(const Upload& upload, std::vector<Part> parts, Done<void> done) override {
-        const Job job{"complete the upload of", upload.key, check_parts(upload, parts), x_writes,
-                      total_size(parts)};
+        const Job job{Access::write, "complete the upload of",
+                      upload.key,    check_parts(upload, parts),
+                      x_writes,      total_size(parts)};
         run<void>(
             job, std::move(done),
             [upload, parts = std::move(parts), stamp = new_stamp()](const ObjectFiles& files) {
@@ -96,7 +106,8 @@ class DirectoryStore final : public Store {
     }
 
     void abort_uploads(const std::string& key, Done<void> done) override {
-        run<void>({"abort the uploads of", key, check_key(key), x_writes}, std::move(done),
+        run<void>({std::nullopt, "abort the uploads of", key, check_key(key), x_writes},
+                  std::move(done),
                   [key](const ObjectFiles& files) { return files.abort_uploads(key); });
     }
 
@@ -108,6 +119,7 @@ class DirectoryStore final : public Store {
         std::uint64_t mebibytes = 0;
     };
     struct Job {
+        std::optional<Access> access;
         std::string_view action;
         std::string_view key;
         Status check;
@@ -120,18 +132,28 @@ class DirectoryStore final : public Store {
     template <class T>
     void run(const Job& job, Done<T> done,
              std::move_only_function<Result<T>(const ObjectFiles&)> work) {
-        const auto result = std::make_shared<Result<T>>();
+        if (job.check && job.access) {
+            done = x_observer.watch(*job.access, std::move(done));
+        }
+        struct Outcome {
+            Result<T> result;
+            bool is_in_use = false;
+        };
+        const auto outcome = std::make_shared<Outcome>();
         submit(
             job,
-            [result, files = x_files, work = std::move(work)]() mutable {
-                *result = work(files);
-                if (!*result) {
-                    *result = fail(files.explain(result->error()));
+            [outcome, files = x_files, work = std::move(work)]() mutable {
+                *outcome = {work(files), files.is_in_use()};
+                if (!outcome->result) {
+                    outcome->result = fail(files.explain(outcome->result.error()));
                 }
             },
-            [result, done = explained(job.action, x_url, job.key, std::move(done))](
+            [this, outcome, done = explained(job.action, x_url, job.key, std::move(done))](
                 std::optional<Error> error) mutable {
-                done(error ? fail(std::move(*error)) : std::move(*result));
+                if (!error && outcome->is_in_use) {
+                    x_files.expect_in_use();
+                }
+                done(error ? fail(std::move(*error)) : std::move(outcome->result));
             });
     }
 
@@ -141,7 +163,8 @@ class DirectoryStore final : public Store {
 
     const runtime::Runtime x_runtime;
     const std::string x_url;
-    const ObjectFiles x_files;
+    ObjectFiles x_files;  // each job has a copy
+    Observer x_observer{x_runtime.loop, x_url};
     Threads x_reads;
     Threads x_writes;
     Instant x_next_collection;
@@ -187,7 +210,7 @@ void DirectoryStore::collect_if_due() {
     }
     x_next_collection = x_runtime.loop.now() + kCollectionPeriod;
     run<void>(
-        {"collect old files in", kUnfinishedDirectory, {}, x_writes},
+        {std::nullopt, "collect old files in", kUnfinishedDirectory, {}, x_writes},
         [](const Status& collected) {
             // The call that has caused the collection reports a directory that cannot be used.
             if (!collected && collected.error().code != Errc::invalid_argument) {

@@ -12,6 +12,7 @@ namespace millrace::object_store {
 namespace {
 
 constexpr std::string_view kNamespace = R"(xmlns="http://s3.amazonaws.com/doc/2006-03-01/")";
+constexpr std::string_view kMonthNames = "JanFebMarAprMayJunJulAugSepOctNovDec";
 
 // pugixml expands no entities of a document type, and loads nothing from elsewhere.
 Result<pugi::xml_node> root_of(pugi::xml_document& document, std::string_view xml,
@@ -74,7 +75,26 @@ Result<bool> is_truncated(pugi::xml_node root) {
 
 StoreError error_in(pugi::xml_node node) {
     return {node.child_value("Code"), node.child_value("Message"), node.child_value("Region"),
-            node.child_value("Key")};
+            node.child_value("Key"), node.child_value("RequestId")};
+}
+
+// Our objects have no tags. In a bucket that we use without a prefix, a rule with one is taken to be
+// for other programs, unless the answer to a write announces it.
+bool reaches_prefix(pugi::xml_node rule, std::string_view ours) {
+    const auto below = [rule](std::string_view name) {
+        return rule.find_node([name](pugi::xml_node node) { return node.name() == name; });
+    };
+    const std::string_view theirs = below("Prefix").child_value();
+    return !below("Key").first_child() &&
+           (ours.starts_with(theirs) || (!ours.empty() && theirs.starts_with(ours)));
+}
+
+bool loses_objects(pugi::xml_node action) {
+    const std::string_view name = action.name();
+    const std::string_view target = action.child_value("StorageClass");
+    return (name == "Expiration" &&
+            (action.child("Days").text().as_uint() > 0 || action.child("Date").first_child())) ||
+           (name == "Transition" && (target == "GLACIER" || target == "DEEP_ARCHIVE"));
 }
 
 // The fields are the year, month, day, hour, minute and second.
@@ -124,10 +144,32 @@ Result<Listing> read_listing(std::string_view xml) {
             return fail_element("Size");
         }
         std::string key = TRY(key_text(root, entry, "Key"));
-        listing.objects.push_back({std::move(key), *size});
+        listing.objects.push_back({std::move(key), *size, entry.child_value("ETag")});
     }
     if (TRY(is_truncated(root))) {
         listing.next = TRY(required_text(root, "NextContinuationToken"));
+    }
+    return listing;
+}
+
+Result<Listing> read_blob_listing(std::string_view xml) {
+    pugi::xml_document document;
+    const pugi::xml_node root = TRY(root_of(document, xml, "EnumerationResults"));
+    if (!root.child("NextMarker")) {
+        return fail_element("NextMarker");
+    }
+    Listing listing{.next = root.child_value("NextMarker")};
+    for (const pugi::xml_node blob : root.child("Blobs").children("Blob")) {
+        const pugi::xml_node properties = blob.child("Properties");
+        const auto size = parse_integer<std::uint64_t>(properties.child_value("Content-Length"));
+        if (!size) {
+            return fail_element("Content-Length");
+        }
+        // An account with a hierarchical namespace lists its directories too.
+        if (std::string_view(properties.child_value("ResourceType")) != "directory") {
+            std::string key = TRY(required_text(blob, "Name"));
+            listing.objects.push_back({std::move(key), *size, properties.child_value("Etag")});
+        }
     }
     return listing;
 }
@@ -185,10 +227,44 @@ Result<TemporaryCredentials> read_assumed_role(std::string_view xml) {
     return result;
 }
 
+Result<std::string> read_lifecycle(std::string_view xml, std::string_view prefix) {
+    pugi::xml_document document;
+    const pugi::xml_node root = TRY(root_of(document, xml, "LifecycleConfiguration"));
+    for (const pugi::xml_node rule : root.children("Rule")) {
+        // Google's rules have another form, and so they count as unknown.
+        if (TRY(required_text(rule, "Status")) == "Enabled" && reaches_prefix(rule, prefix) &&
+            rule.find_child(loses_objects)) {
+            return fmt::format("its id is '{}'", rule.child_value("ID"));
+        }
+    }
+    return "";
+}
+
+Result<std::string> read_object_lock(std::string_view xml) {
+    pugi::xml_document document;
+    const pugi::xml_node root = TRY(root_of(document, xml, "ObjectLockConfiguration"));
+    const std::string mode = root.child("Rule").child("DefaultRetention").child_value("Mode");
+    return mode.empty() ? "" : "its default retention has the mode " + mode;
+}
+
+Result<std::string> read_versioning(std::string_view xml) {
+    pugi::xml_document document;
+    const pugi::xml_node root = TRY(root_of(document, xml, "VersioningConfiguration"));
+    return std::string_view(root.child_value("Status")) == "Enabled" ? "versioning is enabled" : "";
+}
+
+std::string write_block_list(const std::vector<Part>& parts) {
+    std::string xml = R"(<?xml version="1.0" encoding="utf-8"?><BlockList>)";
+    for (const Part& part : parts) {
+        xml += fmt::format("<Uncommitted>{}</Uncommitted>", escape_xml(part.tag));
+    }
+    return xml + "</BlockList>";
+}
+
 std::string escape_xml(std::string_view text) {
     std::string escaped;
     for (const char c : text) {
-        if (std::string_view("&<>\"'").contains(c)) {
+        if (std::string_view("&<>").contains(c)) {
             escaped += fmt::format("&#{};", static_cast<int>(c));
         } else {
             escaped.push_back(c);
@@ -231,11 +307,24 @@ std::optional<WallTime> read_http_time(std::string_view text) {
     if (words.size() != 8 || words[2].size() != 3) {
         return std::nullopt;
     }
-    const std::size_t at = std::string_view("JanFebMarAprMayJunJulAugSepOctNovDec").find(words[2]);
+    const std::size_t at = kMonthNames.find(words[2]);
     if (at == std::string_view::npos || at % 3 != 0) {
         return std::nullopt;
     }
     return time_of({words[3], std::to_string(at / 3 + 1), words[1], words[4], words[5], words[6]});
+}
+
+std::string write_http_time(WallTime time) {
+    using namespace std::chrono;
+    const sys_days day = floor<days>(sys_time<milliseconds>(milliseconds(time.millis)));
+    const year_month_day date(day);
+    const std::string iso = to_iso8601(time);
+    return fmt::format(
+        "{}, {:02} {} {:04} {} GMT",
+        std::string_view("SunMonTueWedThuFriSat").substr(3UZ * weekday(day).c_encoding(), 3),
+        static_cast<unsigned>(date.day()),
+        kMonthNames.substr(3UZ * (static_cast<unsigned>(date.month()) - 1), 3),
+        static_cast<int>(date.year()), iso.substr(iso.find('T') + 1, 8));
 }
 
 }  // namespace millrace::object_store

@@ -104,6 +104,10 @@ std::uint64_t total_size(const std::vector<Part>& parts) {
     return size;
 }
 
+Error missing_upload() {
+    return {Errc::io_error, "the upload was aborted or has expired; upload the object again"};
+}
+
 Error short_object(Range range, std::uint64_t size) {
     return {Errc::malformed,
             fmt::format("the object is too short: it has only {} of the {} bytes from position {}; "

@@ -27,6 +27,7 @@ Status check_part(const Upload& upload, std::uint32_t number);
 Status check_parts(const Upload& upload, const std::vector<Part>& parts);
 
 std::uint64_t total_size(const std::vector<Part>& parts);
+Error missing_upload();
 Error short_object(Range range, std::uint64_t size);
 
 // Returns a callback that puts "cannot ACTION URL/KEY: " before the message of an error.

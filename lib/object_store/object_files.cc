@@ -34,10 +34,6 @@ bool is_removed_on_nfs(std::string_view name) {
            name.find_first_not_of("0123456789abcdef", 4) == std::string_view::npos;
 }
 
-std::unexpected<Error> fail_missing_upload() {
-    return fail(Errc::io_error, "the upload was aborted or has expired; upload the object again");
-}
-
 Result<SharedBytes> read_exactly(runtime::File& file, Range range) {
     if (range.size == 0) {
         return SharedBytes();
@@ -107,9 +103,24 @@ std::string ObjectFiles::path_of(std::string_view key) const {
     return key.empty() ? x_root : runtime::join_path(x_root, key);
 }
 
+// A cleaner of empty directories may have removed ours, but it leaves those that have objects.
+Status ObjectFiles::check_mount() const {
+    if (!x_must_be_in_use || TRY(x_files.is_present(x_unfinished))) {
+        return {};
+    }
+    const auto entries = TRY(x_files.list(x_root));
+    if (std::ranges::any_of(entries, &runtime::DirectoryEntry::is_directory)) {
+        return {};
+    }
+    return fail(Errc::invalid_argument,
+                fmt::format("{} was in use and is empty now, so its mount seems to be gone; mount "
+                            "it again, or create the directory {} if it was emptied on purpose",
+                            x_root, x_unfinished));
+}
+
 Status ObjectFiles::check_root() const {
     if (TRY(is_directory(x_root))) {
-        return {};
+        return check_mount();
     }
     const std::string what = TRY(x_files.is_present(x_root))
                                  ? fmt::format("{} is not a directory", x_root)
@@ -124,7 +135,7 @@ Error ObjectFiles::explain(Error error) const {
     }
     if (error.is_denied) {
         return {Errc::invalid_argument,
-                fmt::format("{}; let this user read and write {}", error.message, x_root)};
+                fmt::format("{}; let this user read and write {}", error.message, x_root), true};
     }
     return error;
 }
@@ -169,8 +180,10 @@ Result<std::uint64_t> ObjectFiles::size_of(const std::string& key) const {
 }
 
 Result<std::string> ObjectFiles::unfinished_path(const std::string& key, Stamp stamp) const {
-    TRY(check_root());
-    TRY(x_files.make_directories(x_unfinished));
+    if (!TRY(x_files.is_present(x_unfinished))) {
+        TRY(check_root());
+        TRY(x_files.make_directories(x_unfinished));
+    }
     return fmt::format("{}/{}{}-{:016x}", x_unfinished, name_start_of(key), stamp.time.millis,
                        stamp.random);
 }
@@ -253,7 +266,8 @@ Status ObjectFiles::visit(const std::string& prefix, const std::string& from,
             return runtime::fail_broken_link(path_of(key));
         }
         if (is_due && !entry.is_directory && !is_removed_on_nfs(entry.name) && check_key(key)) {
-            listing.objects.push_back({std::move(key), entry.size});
+            listing.objects.push_back(
+                {std::move(key), entry.size, std::to_string(entry.modified_millis)});
         }
     }
     for (const runtime::DirectoryEntry& entry : *entries) {
@@ -299,7 +313,7 @@ Result<Upload> ObjectFiles::begin_upload(const std::string& key, Stamp stamp) co
 
 Result<std::string> ObjectFiles::upload_path(const Upload& upload) const {
     if (!upload.id.starts_with(name_start_of(upload.key)) || upload.id.contains('/')) {
-        return fail_missing_upload();
+        return fail(missing_upload());
     }
     return runtime::join_path(x_unfinished, upload.id);
 }
@@ -312,7 +326,7 @@ Result<Part> ObjectFiles::put_part(const Upload& upload, std::uint32_t number,
     const PartPlace place = place_of(directory, part);
     auto file = x_files.open(place.path, runtime::OpenMode::create);
     if (!file) {
-        return file.error().code == Errc::not_found ? fail_missing_upload() : fail(file.error());
+        return file.error().code == Errc::not_found ? fail(missing_upload()) : fail(file.error());
     }
     TRY((*file)->write_at(place.position, body));
     return part;
@@ -323,7 +337,7 @@ Status ObjectFiles::complete_upload(const Upload& upload, const std::vector<Part
     const std::string directory = TRY(upload_path(upload));
     if (!TRY(x_files.is_present(directory))) {
         const Result<std::uint64_t> size = size_of(upload.key);
-        return size && *size == total_size(parts) ? Status() : fail_missing_upload();
+        return size && *size == total_size(parts) ? Status() : fail(missing_upload());
     }
     const std::string path = is_almost_whole(parts) ? place_of(directory, parts.front()).path
                                                     : TRY(unfinished_path(upload.key, stamp));

@@ -27,6 +27,11 @@ class ObjectFiles {
 
     ObjectFiles(runtime::FileSystem& files, std::string root);
 
+    // Whether anybody has written below the root. No call removes the sign of that.
+    bool is_in_use() const { return x_must_be_in_use || x_files.exists(x_unfinished); }
+    // From now on, a root that looks new is a mount point without its mount, and all calls fail.
+    void expect_in_use() { x_must_be_in_use = true; }
+
     Status put(const std::string& key, BytesView body, Stamp stamp) const;
     Result<SharedBytes> get(const std::string& key, std::uint64_t bytes_max) const;
     Result<SharedBytes> get_range(const std::string& key, Range range) const;
@@ -48,6 +53,7 @@ class ObjectFiles {
  private:
     std::string path_of(std::string_view key) const;
     Status check_root() const;
+    Status check_mount() const;
     Result<bool> is_directory(const std::string& path) const;
     Result<bool> is_object(const std::string& key) const;
     Result<std::unique_ptr<runtime::File>> open_object(const std::string& key) const;
@@ -63,6 +69,7 @@ class ObjectFiles {
     runtime::FileSystem& x_files;
     const std::string x_root;
     const std::string x_unfinished;
+    bool x_must_be_in_use = false;
 };
 
 }  // namespace millrace::object_store

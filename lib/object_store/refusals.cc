@@ -14,6 +14,7 @@ namespace {
 
 // A smaller difference to the Date header may be the time that the answer took.
 constexpr std::int64_t kSkewSecondsMin = 60;
+constexpr std::int64_t kAzureSkewSecondsMax = 15L * 60;
 
 struct KnownRefusal {
     std::string_view codes;  // separated by spaces
@@ -25,10 +26,12 @@ struct KnownRefusal {
 };
 
 constexpr std::array kKnownRefusals{
-    KnownRefusal{"NoSuchKey", "", Errc::not_found, Cause::other, "the object does not exist", ""},
-    KnownRefusal{"NoSuchBucket InvalidBucketName", "", Errc::invalid_argument, Cause::other,
-                 "the bucket does not exist", "create it, or correct millrace.bucket.url"},
-    KnownRefusal{"NoSuchUpload", "", Errc::io_error, Cause::missing_upload,
+    KnownRefusal{"NoSuchKey BlobNotFound", "", Errc::not_found, Cause::other,
+                 "the object does not exist", ""},
+    KnownRefusal{"NoSuchBucket InvalidBucketName ContainerNotFound InvalidResourceName", "",
+                 Errc::invalid_argument, Cause::other, "the bucket does not exist",
+                 "create it, or correct millrace.bucket.url"},
+    KnownRefusal{"NoSuchUpload InvalidBlockList", "", Errc::io_error, Cause::missing_upload,
                  "the upload was aborted or has expired", "upload the object again"},
     KnownRefusal{"InvalidRange", "", Errc::malformed, Cause::other,
                  "the object is too short: it ends before the range",
@@ -36,7 +39,7 @@ constexpr std::array kKnownRefusals{
     KnownRefusal{"ExpiredToken TokenRefreshRequired", "token has expired", Errc::invalid_argument,
                  Cause::credentials, "the session token has expired",
                  "renew the credentials, or set millrace.bucket.credentials to a kind that is "
-                 "renewed: file or web-identity"},
+                 "renewed"},
     KnownRefusal{"InvalidToken InvalidTokenId", "", Errc::invalid_argument, Cause::credentials,
                  "the session token is not valid", "give the token that belongs to the access key"},
     KnownRefusal{"InvalidAccessKeyId", "no such key", Errc::invalid_argument, Cause::credentials,
@@ -45,18 +48,32 @@ constexpr std::array kKnownRefusals{
     KnownRefusal{"SignatureDoesNotMatch", "invalid signature", Errc::invalid_argument,
                  Cause::credentials, "the secret access key is wrong",
                  "check the credentials, and that no proxy changes the host or the path"},
-    KnownRefusal{"BadDigest InvalidDigest XAmzContentChecksumMismatch", "", Errc::io_error,
-                 Cause::checksum, "the body did not match its checksum when it arrived",
-                 "check the network, or try the other value of millrace.bucket.checksum"},
-    KnownRefusal{"EntityTooLarge", "", Errc::too_large, Cause::other,
+    KnownRefusal{"BadDigest InvalidDigest XAmzContentChecksumMismatch Md5Mismatch", "",
+                 Errc::io_error, Cause::checksum,
+                 "the body did not match its checksum when it arrived",
+                 "check the network and its proxies"},
+    KnownRefusal{"EntityTooLarge RequestBodyTooLarge", "", Errc::too_large, Cause::other,
                  "the object is too large for the store", "raise the store's limit"},
     KnownRefusal{"XMinioStorageFull QuotaExceeded XMinioAdminBucketQuotaExceeded",
                  "quota is reached", Errc::disk_full, Cause::other, "the store is full",
                  "give it more space, or raise the bucket's quota"},
+    KnownRefusal{"NotImplemented MethodNotAllowed", "", Errc::invalid_argument, Cause::not_offered,
+                 "the store does not offer this request", "check millrace.bucket.endpoint"},
+    KnownRefusal{"NoSuchLifecycleConfiguration ObjectLockConfigurationNotFoundError", "",
+                 Errc::invalid_argument, Cause::missing_rule, "the bucket has no such rule", ""},
     KnownRefusal{
-        "NotImplemented MethodNotAllowed", "", Errc::invalid_argument, Cause::not_offered,
-        "the store does not offer this request",
-        "check millrace.bucket.endpoint, or try the other value of millrace.bucket.checksum"},
+        "InvalidObjectState BlobArchived BlobBeingRehydrated", "", Errc::invalid_argument,
+        Cause::other, "the object is archived",
+        "restore it to its storage class, and remove the lifecycle rule that has moved it"},
+    KnownRefusal{"RetentionPolicyNotMet BlobImmutableDueToPolicy BlobImmutableDueToLegalHold",
+                 "object lock", Errc::invalid_argument, Cause::other, "the object is locked",
+                 "wait until its retention ends, or lift the hold"},
+    KnownRefusal{"AuthenticationFailed AuthorizationFailure", "", Errc::invalid_argument,
+                 Cause::credentials, "the storage account refuses this client",
+                 "check millrace.bucket.azure.account, the credentials and the account's firewall"},
+    KnownRefusal{"KeyBasedAuthenticationNotPermitted", "", Errc::invalid_argument, Cause::other,
+                 "the storage account forbids shared keys",
+                 "set millrace.bucket.credentials=azure-identity"},
 };
 
 bool is_among(std::string_view code, std::string_view codes) {
@@ -74,29 +91,14 @@ std::string quoted_from_store(std::string text, const std::vector<std::string>& 
     return unicode::excerpt(text);
 }
 
-// "HTTP 403 AccessDenied: Access Denied".
-std::string words_of_store(int status, const StoreError& error,
-                           const std::vector<std::string>& secrets) {
-    return quoted_from_store(
-        fmt::format("HTTP {}{}{}{}{}", status, error.code.empty() ? "" : " ", error.code,
-                    error.message.empty() ? "" : ": ", error.message),
-        secrets);
-}
-
-bool is_overload(int status, const StoreError& error) {
-    return (status >= 500 && status != 501) || status == 429 || status == 408 ||
-           is_among(error.code,
-                    "InternalError SlowDown ServiceUnavailable RequestTimeout OperationAborted "
-                    "IncompleteBody Throttling IDPCommunicationError");
-}
-
 // Says how far the clock is off, if the store has refused the request for that.
 std::optional<std::string> clock_fault(const runtime::ReceivedResponse& answer,
                                        const StoreError& error, WallTime now) {
     const auto theirs = read_http_time(answer.header("date"));
     const std::int64_t ahead = theirs ? (now.millis - theirs->millis) / 1000 : 0;
     const bool is_named =
-        error.code == "RequestTimeTooSkewed" || error.message.contains("Date is too old");
+        error.code == "RequestTimeTooSkewed" || error.message.contains("Date is too old") ||
+        (error.code == "AuthenticationFailed" && std::abs(ahead) > kAzureSkewSecondsMax);
     if (!is_named) {
         return std::nullopt;
     }
@@ -126,16 +128,66 @@ std::optional<std::string> region_fault(const runtime::ReceivedResponse& answer,
                : fmt::format("the region '{}' or the endpoint is not the bucket's", facts.region);
 }
 
+// A message may quote the name of a role or an object, so "kms" must be a word of its own.
+bool concerns_kms(int status, const StoreError& error) {
+    const std::string message = " " + lower_case(error.message);
+    return status != 404 && !is_overload(status, error) &&
+           (lower_case(error.code).starts_with("kms") || message.contains(" kms:") ||
+            message.contains(" kms "));
+}
+
+const KnownRefusal* known_refusal(int status, const StoreError& error) {
+    const std::string message = lower_case(error.message);
+    // Azurite has only a general code for a wrong checksum.
+    const std::string code =
+        message.contains("contentmd5 doesn't match") ? "Md5Mismatch" : error.code;
+    for (const KnownRefusal& known : kKnownRefusals) {
+        if (is_among(code, known.codes) ||
+            (status == 403 && !known.words.empty() && message.contains(known.words))) {
+            return &known;
+        }
+    }
+    return nullptr;
+}
+
 }  // namespace
+
+std::string words_of_store(const runtime::ReceivedResponse& answer, const StoreError& error,
+                           const std::vector<std::string>& secrets) {
+    // Azure repeats the request id and the time in its message.
+    const std::string message = error.message.substr(0, error.message.find("\nRequestId:"));
+    std::string words = quoted_from_store(
+        fmt::format("HTTP {}{}{}{}{}", answer.status, error.code.empty() ? "" : " ", error.code,
+                    message.empty() ? "" : ": ", message),
+        secrets);
+    std::string id = error.request_id;
+    for (const char* const header :
+         {"x-amz-request-id", "x-ms-request-id", "x-guploader-uploadid"}) {
+        id = id.empty() ? std::string(answer.header(header)) : id;
+    }
+    return id.empty() ? words : words + ", request id " + quoted_from_store(id, secrets);
+}
+
+// The codes include those that botocore repeats.
+bool is_overload(int status, const StoreError& error) {
+    return (status >= 500 && status != 501) || status == 429 || status == 408 ||
+           error.code.contains("Throttl") ||
+           is_among(error.code,
+                    "InternalError SlowDown ServiceUnavailable RequestTimeout OperationAborted "
+                    "IncompleteBody IDPCommunicationError RequestTimeoutException "
+                    "PriorRequestNotComplete TooManyRequestsException RequestLimitExceeded "
+                    "BandwidthLimitExceeded LimitExceededException TransactionInProgressException "
+                    "ProvisionedThroughputExceededException");
+}
 
 Refusal refusal_of(const runtime::ReceivedResponse& answer, const RequestFacts& facts) {
     const StoreError error = read_error(answer.text()).value_or(StoreError());
     const auto refuse = [&](Errc code, Cause cause, std::string_view what,
                             std::string_view advice) {
-        return Refusal{{code, fmt::format("{} ({}){}{}", what,
-                                          words_of_store(answer.status, error, facts.secrets),
-                                          advice.empty() ? "" : "; ", advice)},
-                       cause};
+        return Refusal{
+            {code, fmt::format("{} ({}){}{}", what, words_of_store(answer, error, facts.secrets),
+                               advice.empty() ? "" : "; ", advice)},
+            cause};
     };
     if (const auto fault = clock_fault(answer, error, facts.now)) {
         return refuse(Errc::invalid_argument, Cause::other, *fault, "synchronize the clocks");
@@ -144,12 +196,22 @@ Refusal refusal_of(const runtime::ReceivedResponse& answer, const RequestFacts& 
         return refuse(Errc::invalid_argument, Cause::other, *fault,
                       "correct millrace.bucket.region and millrace.bucket.endpoint");
     }
-    const std::string message = lower_case(error.message);
-    for (const KnownRefusal& known : kKnownRefusals) {
-        if (is_among(error.code, known.codes) ||
-            (answer.status == 403 && !known.words.empty() && message.contains(known.words))) {
-            return refuse(known.code, known.cause, known.what, known.advice);
-        }
+    if (answer.status / 100 == 3) {
+        return refuse(Errc::invalid_argument, Cause::other, "the store redirects the request",
+                      "set millrace.bucket.endpoint to the endpoint of the bucket's region");
+    }
+    if (concerns_kms(answer.status, error)) {
+        return refuse(Errc::invalid_argument, Cause::other, "the KMS key cannot be used",
+                      "check that it exists and is enabled, and grant kms:GenerateDataKey and "
+                      "kms:Decrypt on it");
+    }
+    if (const KnownRefusal* const known = known_refusal(answer.status, error)) {
+        return refuse(known->code, known->cause, known->what, known->advice);
+    }
+    if (answer.status == 401) {
+        return refuse(Errc::invalid_argument, Cause::credentials,
+                      "the credentials are not accepted",
+                      "check that they belong to millrace.bucket.endpoint");
     }
     if (is_overload(answer.status, error) ||
         (answer.is_success() && error.code != "AccessDenied")) {
@@ -157,23 +219,27 @@ Refusal refusal_of(const runtime::ReceivedResponse& answer, const RequestFacts& 
                       "check its health and its rate limits");
     }
     if (error.code == "AccessDenied" || (answer.status == 403 && !error.code.empty())) {
-        return refuse(Errc::invalid_argument, Cause::credentials, "access is denied",
-                      fmt::format("grant the right {} to these credentials", facts.right));
+        Refusal denied = refuse(
+            Errc::invalid_argument, Cause::credentials, "access is denied",
+            facts.role.empty() ? fmt::format("grant the right {} to these credentials", facts.right)
+                               : fmt::format("give this identity the role {}", facts.role));
+        denied.error.is_denied = true;
+        return denied;
     }
     const bool is_unknown = answer.status == 501 || answer.status == 405 || answer.status == 400;
     const Cause cause = is_unknown ? Cause::not_offered : Cause::other;
     if (error.code.empty()) {
-        return refuse(Errc::invalid_argument, cause, "the answer is not one of S3",
+        return refuse(Errc::invalid_argument, cause, "the answer is not one of S3 or Azure",
                       "check the scheme, host and port of millrace.bucket.endpoint, and "
                       "millrace.bucket.path.style");
     }
     return refuse(Errc::invalid_argument, cause, "the store rejects the request",
-                  "see the store's log, or try the other value of millrace.bucket.checksum");
+                  "see the store's log");
 }
 
 Error sts_error_of(const runtime::ReceivedResponse& answer, const std::string& token) {
     const StoreError error = read_error(answer.text()).value_or(StoreError());
-    const std::string words = words_of_store(answer.status, error, {token});
+    const std::string words = words_of_store(answer, error, {token});
     if (is_overload(answer.status, error)) {
         return {Errc::connection_lost, fmt::format("STS refuses work ({})", words)};
     }

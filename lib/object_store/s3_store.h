@@ -1,24 +1,13 @@
-// A bucket of S3 as a store.
+// A bucket of S3, or of Google's XML API, as a store.
 #pragma once
 
 #include <memory>
 
-#include "lib/object_store/configuration.h"
+#include "lib/object_store/http_store.h"
 
 namespace millrace::object_store {
 
-class S3Store : public Store {
- public:
-    // Writes a small object with a wrong checksum of this kind, and tells whether the store has
-    // rejected it for that. If not, the object exists afterwards.
-    virtual void rejects_wrong_checksum(const std::string& key, Checksum kind, Done<bool> done) = 0;
-};
-
-// Reads the trusted authorities, if a server has TLS. Errors: invalid_argument, sealed.
-Result<std::unique_ptr<S3Store>> open_s3_store(runtime::Runtime runtime,
-                                               const S3Configuration& configuration);
-
-// The name and the value of the header that protects a body.
-std::pair<std::string, std::string> checksum_header(Checksum kind, BytesView body);
+std::unique_ptr<HttpStore> make_s3_store(runtime::Runtime runtime, Routes routes,
+                                         const HttpConfiguration& configuration);
 
 }  // namespace millrace::object_store

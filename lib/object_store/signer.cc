@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "lib/base/base64.h"
 #include "lib/base/bytes.h"
 #include "lib/base/text.h"
 #include "lib/sasl/crypto.h"
@@ -70,6 +71,31 @@ void sign(runtime::HttpRequest& request, const Credentials& credentials, std::st
     }
     std::string authorization = authorization_of(request, credentials, region);
     request.headers["authorization"] = std::move(authorization);
+}
+
+void sign_with_shared_key(runtime::HttpRequest& request, std::size_t body_size,
+                          std::string_view account, std::string_view key) {
+    runtime::HttpHeaders headers = request.headers;
+    headers["content-length"] = body_size == 0 ? "" : std::to_string(body_size);
+    std::string text = request.method + "\n";
+    for (const char* const name : {"content-encoding", "content-language", "content-length",
+                                   "content-md5", "content-type", "date", "if-modified-since",
+                                   "if-match", "if-none-match", "if-unmodified-since", "range"}) {
+        text.append(headers[name]).append("\n");
+    }
+    for (const auto& [name, value] : headers) {
+        if (name.starts_with("x-ms-")) {
+            text += fmt::format("{}:{}\n", name, value);
+        }
+    }
+    text += fmt::format("/{}{}", account, runtime::percent_encode(request.path, "/"));
+    for (const auto& [name, value] : request.query) {
+        text += fmt::format("\n{}:{}", name, value);
+    }
+    const std::string signature =
+        sasl::hmac(sasl::Hash::sha256, from_base64(key).value_or(""), text);
+    request.headers["authorization"] =
+        fmt::format("SharedKey {}:{}", account, to_base64(signature));
 }
 
 }  // namespace millrace::object_store

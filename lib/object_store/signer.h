@@ -1,4 +1,4 @@
-// AWS Signature Version 4 for S3, as pure functions.
+// AWS Signature Version 4 for S3, and Azure's Shared Key, as pure functions.
 #pragma once
 
 #include <string>
@@ -11,8 +11,9 @@ namespace millrace::object_store {
 
 struct Credentials {
     std::string access_key_id;
-    std::string secret_access_key;
-    std::string session_token;  // empty unless the key is temporary
+    std::string secret_access_key;  // or any other secret that stands alone
+    std::string session_token;      // empty unless the key is temporary
+    std::string bearer_token = {};  // in place of all three
 
     bool operator==(const Credentials&) const = default;
 };
@@ -25,5 +26,10 @@ void sign(runtime::HttpRequest& request, const Credentials& credentials, std::st
 // The authorization header for a request that has x-amz-date and x-amz-content-sha256.
 std::string authorization_of(const runtime::HttpRequest& request, const Credentials& credentials,
                              std::string_view region);
+
+// Adds authorization to a request that has x-ms-date, and query names in lower case. The key is
+// valid base64.
+void sign_with_shared_key(runtime::HttpRequest& request, std::size_t body_size,
+                          std::string_view account, std::string_view key);
 
 }  // namespace millrace::object_store

@@ -8,6 +8,7 @@
 
 #include "lib/base/result.h"
 #include "lib/base/shared_bytes.h"
+#include "lib/object_store/observations.h"
 
 namespace millrace::object_store {
 
@@ -23,6 +24,7 @@ struct Range {
 struct Object {
     std::string key;
     std::uint64_t size = 0;
+    std::string version = {};  // changes when the object is overwritten; empty if unknown
 };
 
 struct Listing {
@@ -33,6 +35,7 @@ struct Listing {
 struct Upload {
     std::string key;
     std::string id;
+    bool has_crc32c = false;  // for the store itself
 };
 
 // What the store has answered to a part. The caller only hands it to complete_upload.
@@ -54,7 +57,8 @@ struct Part {
 // secret. Errors: not_found (only for a missing object, not for a missing bucket); invalid_argument
 // (credentials, rights, the bucket or the clock, which somebody must fix); malformed (an object is
 // shorter than the range, or an answer is not understood); too_large; timed_out and connection_lost
-// (the store is down or refuses work); busy (too many calls wait); io_error and disk_full.
+// (the store is down or refuses work); busy (too many calls wait); io_error and disk_full;
+// unsupported (the store has ignored the KMS key). A missing right sets is_denied.
 class Store {
  public:
     template <class T>
@@ -64,6 +68,11 @@ class Store {
 
     // The URL, for messages.
     virtual const std::string& name() const = 0;
+    // Makes no request. It is up to date when the callback of a call runs.
+    virtual const Observations& observed() const = 0;
+    // Asks for the rules that answers do not announce, unless that was done within ten minutes.
+    // An error means that some are unknown, usually for want of a right, and is no fault.
+    virtual void ask_for_rules(Done<void> done) = 0;
 
     // The object is durable and whole afterwards. The store has checked it against a checksum.
     virtual void put(const std::string& key, SharedBytes body, Done<void> done) = 0;
@@ -84,7 +93,8 @@ class Store {
     // The parts are in the order of their numbers. Afterwards the object is as after put.
     virtual void complete_upload(const Upload& upload, std::vector<Part> parts,
                                  Done<void> done) = 0;
-    // Discards all unfinished uploads of exactly this key, which no listing shows.
+    // Discards all unfinished uploads of exactly this key, which no listing shows. Azure cannot be
+    // told to, and discards them by itself after a week.
     virtual void abort_uploads(const std::string& key, Done<void> done) = 0;
 };
 

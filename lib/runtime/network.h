@@ -152,6 +152,8 @@ class Network {
     // Resolves the name off the loop and connects; the callback runs in a later turn. Errors:
     // connection_lost, timed_out.
     virtual void connect(const Endpoint& to, Duration timeout, ConnectCallback on_connected) = 0;
+    // Later connections to the name try this one of its addresses last.
+    virtual void avoid(const Endpoint& /*name*/, const Endpoint& /*address*/) {}
     // Has a network thread serve a stream that connect has just returned, if there are such threads.
     virtual std::unique_ptr<Stream> move_to_thread(std::unique_ptr<Stream> connected) {
         return connected;

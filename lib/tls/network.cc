@@ -42,6 +42,10 @@ class TlsNetwork final : public runtime::Network {
             });
     }
 
+    void avoid(const Endpoint& name, const Endpoint& address) override {
+        x_plain.avoid(name, address);
+    }
+
  private:
     runtime::Loop& x_loop;
     runtime::Network& x_plain;

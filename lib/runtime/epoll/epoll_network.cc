@@ -2,6 +2,8 @@
 
 #include <netinet/in.h>
 
+#include <algorithm>
+
 #include "lib/base/ip_address.h"
 #include "lib/runtime/epoll/connect_attempt.h"
 #include "lib/runtime/epoll/epoll_listener.h"
@@ -51,6 +53,16 @@ Result<SocketAddress> address_to_listen_on(const Endpoint& at) {
     return found->front();
 }
 
+// The addresses keep their cyclic order, so that avoiding one after another reaches them all.
+Result<std::vector<SocketAddress>> resolve_ending_with(const Endpoint& name, const Endpoint& last) {
+    std::vector<SocketAddress> addresses = TRY(resolve(name));
+    const auto found = std::ranges::find(addresses, last, &SocketAddress::to_endpoint);
+    if (found != addresses.end()) {
+        std::ranges::rotate(addresses, found + 1);
+    }
+    return addresses;
+}
+
 }  // namespace
 
 EpollNetwork::EpollNetwork(EpollLoop& loop)
@@ -93,16 +105,22 @@ void EpollNetwork::connect(const Endpoint& to, Duration timeout, ConnectCallback
         [this, weak = std::weak_ptr(attempt), to] { resolve_for(weak.lock(), to); });
 }
 
+void EpollNetwork::avoid(const Endpoint& name, const Endpoint& address) {
+    x_avoided[name] = address;
+}
+
 void EpollNetwork::resolve_for(const std::shared_ptr<ConnectAttempt>& attempt, const Endpoint& to) {
-    const bool queued = x_resolvers.submit([&loop = x_loop, weak = std::weak_ptr(attempt), to] {
-        loop.post([weak, addresses = resolve(to)]() mutable {
+    const Endpoint last = x_avoided.contains(to) ? x_avoided.at(to) : Endpoint();
+    const std::weak_ptr weak(attempt);
+    const bool queued = x_resolvers.submit([&loop = x_loop, weak, to, last] {
+        loop.post([weak, addresses = resolve_ending_with(to, last)]() mutable {
             if (const auto running = weak.lock()) {
                 running->on_resolved(std::move(addresses));
             }
         });
     });
     if (!queued) {
-        x_loop.post([weak = std::weak_ptr(attempt)] {
+        x_loop.post([weak] {
             if (const auto running = weak.lock()) {
                 running->on_resolved(fail(Errc::busy, "too many names are being resolved"));
             }

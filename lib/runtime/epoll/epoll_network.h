@@ -1,6 +1,7 @@
 // TCP on an EpollLoop.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 
@@ -23,6 +24,7 @@ class EpollNetwork final : public Network {
     Result<std::unique_ptr<Listener>> bind(const Endpoint& at, const ListenOptions& options,
                                            AcceptCallback on_accept) override;
     void connect(const Endpoint& to, Duration timeout, ConnectCallback on_connected) override;
+    void avoid(const Endpoint& name, const Endpoint& address) override;
 
  private:
     void resolve_for(const std::shared_ptr<ConnectAttempt>& attempt, const Endpoint& to);
@@ -30,6 +32,7 @@ class EpollNetwork final : public Network {
     EpollLoop& x_loop;
     // Attempts under way. Each takes itself out when it ends.
     std::set<std::shared_ptr<ConnectAttempt>> x_attempts;
+    std::map<Endpoint, Endpoint> x_avoided;  // by name
     WorkerThreads x_resolvers;
 };
 

@@ -455,6 +455,9 @@ class ThreadedNetwork final : public Network {
     void connect(const Endpoint& to, Duration timeout, ConnectCallback on_connected) override {
         x_network.connect(to, timeout, std::move(on_connected));
     }
+    void avoid(const Endpoint& name, const Endpoint& address) override {
+        x_network.avoid(name, address);
+    }
     // Chooses the thread with the fewest connections.
     std::unique_ptr<Stream> move_to_thread(std::unique_ptr<Stream> stream) override {
         const unsigned count = x_thread_count();

@@ -9,7 +9,7 @@
 #include "lib/base/base64.h"
 #include "lib/base/text.h"
 #include "lib/object_store/documents.h"
-#include "lib/object_store/s3_store.h"
+#include "lib/object_store/http_store.h"
 #include "lib/wire/crc32c.h"
 
 namespace millrace::sim {
@@ -84,6 +84,9 @@ std::optional<HttpResponse> check_checksum(const HttpRequest& request) {
 BucketRequest kind_of(const HttpRequest& request) {
     const auto has = [&request](const char* name) { return request.query.contains(name); };
     if (request.method == "GET") {
+        if (has("lifecycle") || has("versioning") || has("object-lock")) {
+            return BucketRequest::unknown;
+        }
         if (has("uploads")) {
             return BucketRequest::list_uploads;
         }
@@ -169,6 +172,16 @@ std::optional<HttpResponse> Bucket::check_signature(const Request& request, Wall
 }
 
 HttpResponse Bucket::answer(const Request& request, WallTime now) {
+    Response response = check_and_apply(request, now);
+    response.headers["date"] = object_store::write_http_time(now);
+    if (const auto crc = request.headers.find("x-amz-checksum-crc32c");
+        crc != request.headers.end() && response.ok()) {
+        response.headers.insert(*crc);
+    }
+    return response;
+}
+
+HttpResponse Bucket::check_and_apply(const Request& request, WallTime now) {
     if (auto refusal = check_signature(request, now)) {
         return std::move(*refusal);
     }
@@ -253,8 +266,8 @@ HttpResponse Bucket::list(const Request& request) const {
     auto at = objects.lower_bound(std::max(prefix, from));
     const auto has_more = [&] { return at != objects.end() && at->first.starts_with(prefix); };
     for (std::size_t count = 0; count < options.page_size && has_more(); ++count, ++at) {
-        content += fmt::format("<Contents><Key>{}</Key><Size>{}</Size></Contents>",
-                               listed_key(at->first), at->second.size());
+        content += fmt::format("<Contents><Key>{}</Key><Size>{}</Size><ETag>{}</ETag></Contents>",
+                               listed_key(at->first), at->second.size(), tag_of(at->second));
     }
     content += fmt::format("<IsTruncated>{}</IsTruncated>", has_more());
     if (has_more()) {

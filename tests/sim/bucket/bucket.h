@@ -70,6 +70,7 @@ class Bucket {
     using Response = runtime::HttpResponse;
 
     std::optional<Response> check_signature(const Request& request, WallTime now) const;
+    Response check_and_apply(const Request& request, WallTime now);
     Response apply(const Request& request, const std::string& key);
     void store(const std::string& key, std::string bytes);
     Response get(const Request& request, const std::string& key) const;

@@ -153,7 +153,7 @@ TEST_CASE("what is declared as honoured goes into a field") {
         if (setting.name.contains("ssl.") || setting.name.starts_with("password.encoder.")) {
             continue;  // read as text for each listener, and for each stored password
         }
-        if (setting.name.starts_with("millrace.bucket.")) {
+        if (setting.name.contains(".bucket.")) {
             continue;  // lib/object_store reads them by name, and its tests set each
         }
         if (setting.name.starts_with("sasl.") || setting.name.starts_with("delegation.token.") ||

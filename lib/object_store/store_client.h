@@ -5,11 +5,13 @@
 #include <memory>
 
 #include "lib/object_store/credential_source.h"
+#include "lib/object_store/observer.h"
 #include "lib/object_store/refusals.h"
+#include "lib/object_store/routes.h"
 
 namespace millrace::object_store {
 
-struct S3Request {
+struct StoreRequest {
     std::string method = "GET";
     std::string key;  // in the bucket, or empty for the bucket itself
     std::map<std::string, std::string> query;
@@ -24,9 +26,11 @@ struct S3Request {
     std::function<Status(const runtime::ReceivedResponse&)> read_document;
     // The checksum is wrong on purpose, so its refusal is not repeated.
     bool has_wrong_checksum = false;
+    // The caller can do without the answer, so there is one attempt only.
+    bool is_optional = false;
 };
 
-struct S3Outcome {
+struct StoreOutcome {
     runtime::ReceivedResponse answer;  // the last one, with the status 0 if there was none
     std::optional<Refusal> refusal;
     int attempts = 0;
@@ -35,16 +39,16 @@ struct S3Outcome {
     Status status() const { return refusal ? fail(refusal->error) : Status(); }
 };
 
-class S3Client {
+class StoreClient {
  public:
-    using Done = std::move_only_function<void(const S3Outcome&)>;
+    using Done = std::move_only_function<void(const StoreOutcome&)>;
 
-    // `secure` is null if no server has TLS.
-    S3Client(runtime::Runtime runtime, std::unique_ptr<runtime::Network> secure,
-             const S3Configuration& configuration);
+    // The configuration and the observer outlive the client.
+    StoreClient(runtime::Runtime runtime, Routes routes, const HttpConfiguration& configuration,
+                Observer& observer);
 
     // `done` runs in a later turn, and may destroy the client.
-    void call(S3Request request, Done done);
+    void call(StoreRequest request, Done done);
 
  private:
     struct Call;
@@ -56,14 +60,17 @@ class S3Client {
 
     Lane& lane_of(const Call& call);
     void attempt(const CallPointer& call);
+    runtime::HttpRequest authorized(const StoreRequest& request,
+                                    const Credentials& credentials) const;
     void send(const CallPointer& call, const Credentials& credentials);
     std::optional<Refusal> judge(const Call& call, const runtime::ReceivedResponse& answer) const;
     void conclude(const CallPointer& call, std::optional<Refusal> refusal);
     void finish(const CallPointer& call);
 
     runtime::Loop& x_loop;
-    const S3Configuration x_configuration;
-    const std::unique_ptr<runtime::Network> x_secure;
+    const HttpConfiguration& x_configuration;
+    Observer& x_observer;
+    const Routes x_routes;
     CredentialSource x_credentials;
     Lane x_reads;
     Lane x_writes;

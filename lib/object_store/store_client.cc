@@ -1,4 +1,4 @@
-#include "lib/object_store/s3_client.h"
+#include "lib/object_store/store_client.h"
 
 #include <fmt/format.h>
 
@@ -14,41 +14,50 @@ constexpr std::size_t kReadConnectionsMax = 32;
 constexpr std::size_t kWriteConnectionsMax = 16;
 // A server that refuses a larger body may reset the connection before its answer was read.
 constexpr std::size_t kUnaskedBodyMax = 64UZ * 1024;
+constexpr const char* kAzureVersion = "2023-11-03";
+
+std::string_view role_for(Service service) {
+    if (service == Service::s3) {
+        return "";
+    }
+    return service == Service::azure ? "Storage Blob Data Contributor" : "Storage Object Admin";
+}
 
 }  // namespace
 
-struct S3Client::Call {
-    S3Request request;
+struct StoreClient::Call {
+    StoreRequest request;
     Done done;
     Instant started;
-    S3Outcome outcome;
+    StoreOutcome outcome;
     Credentials credentials;  // of the last attempt
     Backoff backoff{50ms, 4s};
     bool has_renewed = false;
     bool asks_first = false;
 };
 
-S3Client::S3Client(runtime::Runtime runtime, std::unique_ptr<runtime::Network> secure,
-                   const S3Configuration& configuration)
+StoreClient::StoreClient(runtime::Runtime runtime, Routes routes,
+                         const HttpConfiguration& configuration, Observer& observer)
     : x_loop(runtime.loop),
       x_configuration(configuration),
-      x_secure(std::move(secure)),
-      x_credentials(runtime, x_secure ? *x_secure : runtime.network,
-                    runtime.disk.new_group("bucket-keys", 1), configuration),
+      x_observer(observer),
+      x_routes(std::move(routes)),
+      x_credentials(runtime, *x_routes.to_credentials, runtime.disk.new_group("bucket-keys", 1),
+                    configuration.credentials),
       x_reads{{x_loop,
-               configuration.server.has_tls ? *x_secure : runtime.network,
+               *x_routes.to_store,
                configuration.server.address,
-               {kReadConnectionsMax}}},
+               {.connections_max = kReadConnectionsMax, .has_many_servers = true}}},
       x_writes{{x_loop,
-                configuration.server.has_tls ? *x_secure : runtime.network,
+                *x_routes.to_store,
                 configuration.server.address,
-                {kWriteConnectionsMax}}} {}
+                {.connections_max = kWriteConnectionsMax, .has_many_servers = true}}} {}
 
-S3Client::Lane& S3Client::lane_of(const Call& call) {
+StoreClient::Lane& StoreClient::lane_of(const Call& call) {
     return call.request.is_read ? x_reads : x_writes;
 }
 
-void S3Client::call(S3Request request, Done done) {
+void StoreClient::call(StoreRequest request, Done done) {
     const auto call = std::make_shared<Call>(std::move(request), std::move(done), x_loop.now());
     if (++lane_of(*call).calls > kCallsMax) {
         call->outcome.refusal =
@@ -59,7 +68,7 @@ void S3Client::call(S3Request request, Done done) {
     }
 }
 
-void S3Client::attempt(const CallPointer& call) {
+void StoreClient::attempt(const CallPointer& call) {
     call->outcome.attempts += 1;
     call->outcome.answer = {};
     x_credentials.get([this, call](const Result<Credentials>& credentials) {
@@ -72,28 +81,49 @@ void S3Client::attempt(const CallPointer& call) {
     });
 }
 
-void S3Client::send(const CallPointer& call, const Credentials& credentials) {
-    const S3Request& request = call->request;
+runtime::HttpRequest StoreClient::authorized(const StoreRequest& request,
+                                             const Credentials& credentials) const {
     runtime::HttpRequest http{request.method, "/" + request.key, request.query, request.headers,
                               ""};
     if (x_configuration.is_path_style) {
-        http.path = "/" + x_configuration.bucket + (request.key.empty() ? "" : http.path);
+        http.path = x_configuration.root + "/" + x_configuration.bucket +
+                    (request.key.empty() ? "" : http.path);
     }
     http.headers["host"] = x_configuration.server.host();
-    sign(http, credentials, x_configuration.region, x_loop.wall_now());
-    call->credentials = credentials;
+    if (x_configuration.service == Service::azure) {
+        http.headers["x-ms-version"] = kAzureVersion;
+        http.headers["x-ms-date"] = write_http_time(x_loop.wall_now());
+    }
+    if (!credentials.bearer_token.empty()) {
+        http.headers["authorization"] = "Bearer " + credentials.bearer_token;
+    } else if (x_configuration.service == Service::azure) {
+        sign_with_shared_key(http, request.body.size(), x_configuration.account,
+                             credentials.secret_access_key);
+    } else {
+        sign(http, credentials, x_configuration.region, x_loop.wall_now());
+    }
     // The path goes as it was signed. The headers that the pool adds are not signed.
     http.headers[":path"] = runtime::percent_encode(http.path, "/");
-    auto done = [this, call](Result<runtime::ReceivedResponse> answer) {
+    return http;
+}
+
+void StoreClient::send(const CallPointer& call, const Credentials& credentials) {
+    const StoreRequest& request = call->request;
+    call->credentials = credentials;
+    auto done = [this, call, sent = x_loop.now()](Result<runtime::ReceivedResponse> answer) {
         if (answer) {
+            x_observer.hear(*answer, sent);
             call->outcome.answer = std::move(*answer);
             conclude(call, judge(*call, call->outcome.answer));
         } else {
             call->asks_first = call->request.body.size() > kUnaskedBodyMax;
-            conclude(call, refusal_of(answer.error(), "millrace.bucket.endpoint"));
+            conclude(call, refusal_of(answer.error(),
+                                      x_configuration.proxy
+                                          ? "millrace.bucket.proxy, millrace.bucket.endpoint"
+                                          : "millrace.bucket.endpoint"));
         }
     };
-    lane_of(*call).pool.send({.request = std::move(http),
+    lane_of(*call).pool.send({.request = authorized(request, credentials),
                               .body = request.body,
                               .asks_first = call->asks_first,
                               .answer_bytes_max = request.answer_bytes_max,
@@ -102,15 +132,16 @@ void S3Client::send(const CallPointer& call, const Credentials& credentials) {
                               .done = std::move(done)});
 }
 
-std::optional<Refusal> S3Client::judge(const Call& call,
-                                       const runtime::ReceivedResponse& answer) const {
+std::optional<Refusal> StoreClient::judge(const Call& call,
+                                          const runtime::ReceivedResponse& answer) const {
     const auto& read_document = call.request.read_document;
     if (!answer.is_success() || (read_document && read_error(answer.text()))) {
-        return refusal_of(answer,
-                          {call.request.right,
-                           x_configuration.region,
-                           x_loop.wall_now(),
-                           {call.credentials.secret_access_key, call.credentials.session_token}});
+        return refusal_of(answer, {call.request.right,
+                                   x_configuration.region,
+                                   x_loop.wall_now(),
+                                   {call.credentials.secret_access_key,
+                                    call.credentials.session_token, call.credentials.bearer_token},
+                                   role_for(x_configuration.service)});
     }
     if (!read_document) {
         return std::nullopt;
@@ -118,21 +149,25 @@ std::optional<Refusal> S3Client::judge(const Call& call,
     if (answer.is_too_large) {
         return Refusal{
             {Errc::too_large, fmt::format("the answer has more than {} bytes; check that "
-                                          "millrace.bucket.endpoint is an S3 server",
+                                          "millrace.bucket.endpoint is an object store",
                                           call.request.answer_bytes_max)}};
     }
     if (const Status read = read_document(answer); !read) {
         return Refusal{
             {read.error().code,
-             read.error().message + "; check that millrace.bucket.endpoint is an S3 server"},
+             read.error().message + "; check that millrace.bucket.endpoint is an object store"},
             Cause::transient};
     }
     return std::nullopt;
 }
 
-void S3Client::conclude(const CallPointer& call, std::optional<Refusal> refusal) {
-    S3Outcome& outcome = call->outcome;
+void StoreClient::conclude(const CallPointer& call, std::optional<Refusal> refusal) {
+    StoreOutcome& outcome = call->outcome;
     outcome.refusal = std::move(refusal);
+    if (call->request.is_optional) {
+        finish(call);
+        return;
+    }
     if (outcome.has_cause(Cause::credentials) && !std::exchange(call->has_renewed, true)) {
         x_credentials.renew([this, call](const Result<Credentials>& credentials) {
             if (credentials && *credentials != call->credentials) {
@@ -159,7 +194,7 @@ void S3Client::conclude(const CallPointer& call, std::optional<Refusal> refusal)
     finish(call);
 }
 
-void S3Client::finish(const CallPointer& call) {
+void StoreClient::finish(const CallPointer& call) {
     lane_of(*call).calls -= 1;
     call->request.body = {};
     x_loop.post(x_life.guard([call] { call->done(call->outcome); }));
