@@ -219,7 +219,10 @@ Conflict bucket_rule(const Config& config) {
 Conflict backup_rule(const Config& config) {
     constexpr std::size_t kSecretLengthMin = 16;
     for (const std::string_view key : {"millrace.backup.enable", "millrace.restore.expected"}) {
-        if (config.boolean(key) && text_if_set(config, "millrace.bucket.url").empty()) {
+        const bool has_source = key == "millrace.restore.expected" &&
+                                !text_if_set(config, "millrace.restore.bucket.url").empty();
+        if (config.boolean(key) && !has_source &&
+            text_if_set(config, "millrace.bucket.url").empty()) {
             return conflict_of(config, key, "it needs millrace.bucket.url");
         }
         if (config.boolean(key) &&

@@ -2,6 +2,7 @@
 
 #include "broker/api/call/handlers.h"
 #include "lib/kafka/backup.h"
+#include "lib/kafka/backup_terms.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -161,7 +162,9 @@ Refusal<kafka::DescribeBackupRequest> refusal(const Access& access,
 Refusal<kafka::RunBackupCommandRequest> refusal(const Access& access,
                                                 const kafka::RunBackupCommandRequest& request,
                                                 std::int16_t) {
-    return answer(request, on_cluster(access, alter));
+    const bool is_of_status =
+        request.action == std::to_underlying(kafka::BackupAction::attest) && request.ticket == 0;
+    return answer(request, on_cluster(access, is_of_status ? describe : alter));
 }
 
 Refusal<kafka::InitializeShareGroupStateRequest> refusal(

@@ -8,9 +8,6 @@
 namespace millrace::broker::archive {
 namespace {
 
-// A write that has timed out arrives within far fewer cuts, or never.
-constexpr std::size_t kClaimsMax = 64;
-
 std::string window_of(CutNames cuts) {
     return fmt::format("the backup reaches from {} to {}", cuts.front().describe(),
                        cuts.back().describe());
@@ -21,6 +18,32 @@ std::string whole_advice(CutNames cuts) {
     return fmt::format("{}. --allow-partial takes a cut that lacks partitions",
                        whole ? "The newest whole one is " + whole->describe()
                              : std::string("The backup has no whole cut"));
+}
+
+// The cuts up to the wanted time, without those from a clock that was wrong.
+Result<std::vector<CutName>> cuts_up_to(CutNames cuts, std::int64_t time_ms, std::int64_t end_ms) {
+    std::vector<CutName> fitting;
+    std::int64_t highest = -1;
+    for (const CutName& cut : cuts) {
+        if (cut.time_ms - kImplausibleLeadMs > end_ms) {
+            continue;
+        }
+        if (cut.time_ms <= time_ms && cut.time_ms >= highest) {
+            fitting.push_back(cut);
+        }
+        highest = std::max(highest, cut.time_ms);
+    }
+    for (const CutName& cut : cuts | std::views::reverse) {
+        if (cut.time_ms <= time_ms && (fitting.empty() || cut.time_ms > fitting.back().time_ms)) {
+            return fail(
+                Errc::not_found,
+                fmt::format("the controller's clock has gone back before {}, so that cut may have "
+                            "records from after {}. Choose it{} with --cut",
+                            cut.describe(), exact_time(time_ms),
+                            fitting.empty() ? "" : " or " + fitting.back().describe()));
+        }
+    }
+    return fitting;
 }
 
 }  // namespace
@@ -38,14 +61,19 @@ Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted) {
     if (cuts.empty()) {
         return fail(Errc::not_found, "the backup has no cut yet");
     }
-    if (wanted.time_ms > std::max(cuts.back().time_ms, wanted.current_until_ms)) {
+    const std::int64_t end_ms = std::max(cuts.back().time_ms, wanted.current_until_ms);
+    if (wanted.time_ms > end_ms) {
         return fail(Errc::not_found,
                     fmt::format("the time {} is outside the window: {}. Leave the time out to get "
                                 "the latest state",
                                 exact_time(wanted.time_ms), window_of(cuts)));
     }
+    std::vector fitting(cuts.begin(), cuts.end());
+    if (wanted.time_ms >= 0 && wanted.number < 0) {
+        fitting = TRY(cuts_up_to(cuts, wanted.time_ms, end_ms));
+    }
     bool has_partial = false;
-    for (const CutName& cut : cuts | std::views::reverse) {
+    for (const CutName& cut : fitting | std::views::reverse) {
         if ((wanted.number >= 0 && cut.number != wanted.number) ||
             (wanted.time_ms >= 0 && cut.time_ms > wanted.time_ms)) {
             continue;
@@ -65,46 +93,14 @@ Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted) {
                             window_of(cuts)));
 }
 
-std::optional<CutName> choose_oldest_kept(CutNames cuts, const kafka::CutHeader& newest,
-                                          std::int64_t window_start_ms) {
-    const auto is_void = [&](const CutName& cut) {
-        return std::ranges::any_of(newest.void_ranges, [&](const auto& range) {
-            return range.first <= cut.number && cut.number < range.end;
-        });
-    };
-    // A clock that was set back must not make a later cut look old. A cut from a clock that was ahead
-    // says nothing about its age, and must not keep all later ones until its time has come.
-    const auto inside = std::ranges::find_if(cuts, [&](const CutName& cut) {
-        return cut.time_ms > window_start_ms && cut.time_ms <= cuts.back().time_ms;
+bool has_more(const Cut& later, const Cut& earlier, const kafka::Uuid& topic_id) {
+    return std::ranges::any_of(later.topics, [&](const auto& topic) {
+        const auto before = earlier.topics.find(topic.first);
+        return (topic_id.is_zero() || topic.first == topic_id) &&
+               (before == earlier.topics.end() ||
+                !std::ranges::equal(topic.second->partitions, before->second->partitions,
+                                    std::less_equal(), &Image::end_offset, &Image::end_offset));
     });
-    bool has_whole = false;
-    for (const CutName& cut : std::ranges::subrange(cuts.begin(), inside) | std::views::reverse) {
-        has_whole |= cut.is_whole && !is_void(cut) && cut.time_ms <= window_start_ms;
-        if (has_whole && cut.is_full && !is_void(cut)) {
-            return cut;
-        }
-    }
-    return std::nullopt;
-}
-
-std::optional<CutName> find_foreign(CutNames cuts, const kafka::BackupHead& head) {
-    for (const CutName& cut : cuts) {
-        if (cut.number >= head.trusted_below &&
-            std::ranges::count(head.claims, cut.to_string()) == 0) {
-            return cut;
-        }
-    }
-    return std::nullopt;
-}
-
-void claim(kafka::BackupHead& head, const CutName& last, const CutName& next) {
-    head.last = last.number < 0 ? "" : last.to_string();
-    head.next_number = next.number + 1;
-    head.claims.push_back(next.to_string());
-    if (head.claims.size() > kClaimsMax) {
-        head.trusted_below = CutName::parse(head.claims.front()).value_or(CutName()).number + 1;
-        head.claims.erase(head.claims.begin());
-    }
 }
 
 }  // namespace millrace::broker::archive

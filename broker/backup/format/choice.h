@@ -9,6 +9,15 @@ namespace millrace::broker::archive {
 
 using CutNames = std::span<const CutName>;
 
+// Nothing had changed between a cut and this time.
+struct Currency {
+    CutName cut = {};
+    std::int64_t until_ms = -1;
+};
+
+// A time that is this far beyond the latest one comes from a wrong clock, and is passed over.
+inline constexpr std::int64_t kImplausibleLeadMs = 86'400'000;
+
 struct WantedCut {
     std::int64_t number = -1;
     std::int64_t time_ms = -1;
@@ -17,18 +26,13 @@ struct WantedCut {
     std::int64_t current_until_ms = -1;
 };
 
-// The last cut that fits. Errors: not_found, with the window in its message.
+// The last cut that fits. A time never chooses a cut that follows one with a later time.
+// Errors: not_found, with the window or the choices in its message.
 Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted);
 std::optional<CutName> last_whole(CutNames cuts, std::int64_t below_number = INT64_MAX);
 
-// The oldest cut that has to be kept, if older ones may go. A whole cut at or before the start of
-// the window stays, with the full one that it builds on.
-std::optional<CutName> choose_oldest_kept(CutNames cuts, const kafka::CutHeader& newest,
-                                          std::int64_t window_start_ms);
-
-// A cut that this cluster cannot have written.
-std::optional<CutName> find_foreign(CutNames cuts, const kafka::BackupHead& head);
-// Notes a cut before it is written. `last` is the latest one that is known to be stored.
-void claim(kafka::BackupHead& head, const CutName& last, const CutName& next);
+// Whether the later cut has seen a partition or a record that the earlier one lacks. With an id
+// other than zero, only that topic counts.
+bool has_more(const Cut& later, const Cut& earlier, const kafka::Uuid& topic_id);
 
 }  // namespace millrace::broker::archive

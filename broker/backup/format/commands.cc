@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/backup/format/purge.h"
+#include "broker/backup/format/catalogue.h"
 #include "lib/kafka/backup_terms.h"
 
 namespace millrace::broker::archive {
@@ -14,8 +14,9 @@ using Response = kafka::RunBackupCommandResponse;
 
 constexpr std::ptrdiff_t kListedCutsMax = 100;
 
-Job<> list_topics(const Backup& backup, CutName name, Response::Backup& out) {
-    const Cut cut = CO_TRY(co_await backup.load(name));
+Job<> list_topics(const Backup& backup, std::vector<CutName> cuts, Response::Backup& out) {
+    const Cut cut = CO_TRY(co_await backup.load(cuts.back()));
+    const Catalogue catalogue = CO_TRY(co_await read_catalogue(backup, cuts));
     const auto purged = CO_TRY(co_await backup.list_purged());
     for (const auto& [id, topic] : cut.topics) {
         std::uint64_t bytes = 0;
@@ -25,7 +26,7 @@ Job<> list_topics(const Backup& backup, CutName name, Response::Backup& out) {
         out.topics.push_back({topic->name, id, static_cast<std::int32_t>(topic->partitions.size()),
                               static_cast<std::int64_t>(bytes), -1, purged.contains(id)});
     }
-    for (const kafka::CutDeparture& gone : cut.departures) {
+    for (const kafka::CutDeparture& gone : catalogue.topics) {
         if (gone.last_number >= out.oldest.number && !cut.topics.contains(gone.topic_id)) {
             out.topics.push_back({.name = gone.name,
                                   .topic_id = gone.topic_id,
@@ -53,9 +54,16 @@ Job<> list_backup(const Backup& backup, const Command& command, bool with_topics
     for (const Pin& pin : pins) {
         listed.pins.push_back({pin.owner, pin.cut.number});
     }
-    if (with_topics && !cuts.empty()) {
+    if (cuts.empty()) {
+        co_return {};
+    }
+    const kafka::CutHeader header = CO_TRY(co_await backup.read_header(cuts.back()));
+    listed.name = header.cluster_name;
+    listed.origin = header.origin;
+    listed.is_unconfirmed = header.is_unconfirmed;
+    if (with_topics) {
         out.cut = cuts.back().summary();
-        co_return co_await list_topics(backup, cuts.back(), listed);
+        co_return co_await list_topics(backup, cuts, listed);
     }
     co_return {};
 }
@@ -84,17 +92,19 @@ Job<Response> list_all(bucket::StoreAccess& store, std::string own_cluster_id, C
     co_return response;
 }
 
-Job<Response> verify_cut(Backup backup, Command command, std::shared_ptr<Progress> progress) {
-    Selection selection = CO_TRY(co_await select_cut(backup, command));
+Job<Response> verify_cut(Backup backup, Command command, std::shared_ptr<Progress> progress,
+                         Keyring* keys, Currency own) {
+    Selection selection = CO_TRY(co_await select_cut(backup, command, own));
     CutCheck check(backup, command.is_quick ? Depth::sizes : Depth::everything, selection.topic_id,
                    progress);
+    check.set_keyring(keys);
     Findings findings = CO_TRY(co_await check.check(selection.cut));
     Response response{.done_bytes = progress->done_bytes,
                       .total_bytes = progress->total_bytes,
                       .cut = selection.cut.summary(),
                       .notes = std::move(selection.notes),
                       .faults = std::move(findings.faults)};
-    if (findings.count > 0 && selection.cut.number < CO_TRY(co_await backup.condemned_below())) {
+    if (findings.count > 0 && !CO_TRY(co_await backup.window()).keeps(selection.cut.number)) {
         co_return fail(Errc::not_found, selection.cut.describe() + " has just left the window");
     }
     if (findings.count > response.faults.size()) {
@@ -126,29 +136,25 @@ Job<Response> unpin_owner(Backup backup, std::string owner) {
 }  // namespace
 
 Job<Response> run_command(bucket::StoreAccess& store, std::string own_cluster_id, Command command,
-                          std::shared_ptr<Progress> progress) {
+                          std::shared_ptr<Progress> progress, Keyring* keys, Currency own) {
     using enum kafka::BackupAction;
     const auto action = static_cast<kafka::BackupAction>(command.action);
     if (action == list) {
         co_return co_await list_all(store, own_cluster_id, command);
     }
-    if (action != verify && action != purge && action != unpin) {
+    if (action != verify && action != unpin) {
         co_return fail(Errc::invalid_argument,
                        fmt::format("the action {} needs a cluster that knows it", command.action));
     }
     const Backup backup = CO_TRY(co_await select_backup(store, own_cluster_id, command));
     if (action == verify) {
-        auto response = co_await verify_cut(backup, command, progress);
+        auto response = co_await verify_cut(backup, command, progress, keys, own);
         if (backup.cluster_id() != own_cluster_id) {
             progress->damaged.clear();
         }
         co_return response;
     }
-    if (action == unpin) {
-        co_return co_await unpin_owner(backup, command.owner);
-    }
-    auto notes = CO_TRY(co_await purge_topic(backup, command.topic, progress));
-    co_return Response{.notes = std::move(notes)};
+    co_return co_await unpin_owner(backup, command.owner);
 }
 
 }  // namespace millrace::broker::archive

@@ -29,6 +29,27 @@ std::uint64_t end_of_pieces(const std::vector<Piece>& pieces) {
     return end;
 }
 
+// The bytes begin at the position `first` of the object. A restore can use the pieces beside damage.
+Status check_pieces(const std::vector<Piece>& pieces, BytesView bytes, std::uint64_t first,
+                    Depth depth, std::vector<std::uint32_t>& intact) {
+    Status status;
+    for (const Piece& piece : pieces) {
+        const std::uint64_t at = piece.position - first;
+        if (at + piece.size > bytes.size()) {
+            continue;
+        }
+        if (Status checked = check_piece(piece, bytes.subspan(at, piece.size)); !checked) {
+            status = std::move(checked);
+        } else if (depth == Depth::pieces) {
+            intact.push_back(piece.position);
+        }
+    }
+    if (status && depth == Depth::everything && pieces.front().is_shared) {
+        TRY(read_pack_index(bytes, object_of(pieces.front())));
+    }
+    return status;
+}
+
 }  // namespace
 
 // Returns the errors that say nothing about the objects.
@@ -43,6 +64,38 @@ Status CutCheck::note(const Status& status, std::int64_t spoiled_from) {
     return {};
 }
 
+// Without a segment, all tiered records of the partition are concerned.
+Status CutCheck::note_tiered(const Status& status, const WantedTier& wanted,
+                             const bucket::RemoteSegment* segment, std::int64_t spoiled_from) {
+    if (!status) {
+        const Image& image = *wanted.image;
+        x_findings.damaged_tiers.insert(wanted.id);
+        x_findings.lost.push_back(
+            {wanted.id.topic_id, wanted.id.index,
+             std::max<std::int64_t>(image.start_offset, segment ? segment->base_offset : 0),
+             std::min({image.tier.end_offset, image.end_offset,
+                       segment ? segment->end_offset : image.end_offset})});
+    }
+    return note(status, spoiled_from);
+}
+
+Job<> CutCheck::check_metadata(ObjectId id) {
+    auto metadata = co_await x_backup.read_metadata(id);
+    if (!metadata) {
+        x_progress->damaged.insert(id);
+        co_return note(fail(metadata.error()), id.birth);
+    }
+    if (x_keyring != nullptr) {
+        if (const auto plain = co_await x_keyring->decrypt(x_backup, *std::move(metadata));
+            !plain) {
+            x_findings.has_wrong_key = true;
+            co_return note(fail(Errc::malformed, plain.error().message), id.birth);
+        }
+    }
+    x_intact_metadata.insert(id);
+    co_return {};
+}
+
 void CutCheck::collect(const Cut& cut, std::vector<WantedObject>& objects,
                        std::vector<WantedTier>& tiered) const {
     std::map<ObjectId, std::size_t> places;
@@ -55,9 +108,6 @@ void CutCheck::collect(const Cut& cut, std::vector<WantedObject>& objects,
         objects[place->second].bytes += piece.size;
     };
     for (const auto& [id, topic] : cut.topics) {
-        if (!x_topic_id.is_zero() && id != x_topic_id && topic->name != kafka::kTransactionTopic) {
-            continue;
-        }
         for (std::int32_t index = 0; const Shared<Image>& image : topic->partitions) {
             for (const Piece& piece : image->pieces) {
                 if (!x_intact_pieces.contains({object_of(piece), piece.position})) {
@@ -72,6 +122,20 @@ void CutCheck::collect(const Cut& cut, std::vector<WantedObject>& objects,
     }
 }
 
+// One topic may have only a small part of a pack. A short object is read whole.
+Job<SharedBytes> CutCheck::read_from(const WantedObject& object, std::uint64_t& position) {
+    if (x_depth == Depth::pieces && !x_topic_id.is_zero()) {
+        position = std::ranges::min(object.pieces, {}, &Piece::position).position;
+        auto part = co_await x_backup.store().get_range(
+            object.key, {position, end_of_pieces(object.pieces) - position});
+        if (part || !is_damage(part.error())) {
+            co_return part;
+        }
+    }
+    position = 0;
+    co_return co_await x_backup.store().get(object.key, kObjectBytesMax);
+}
+
 Job<> CutCheck::read_object(const WantedObject& object) {
     bucket::StoreAccess& store = x_backup.store();
     const std::uint64_t needed = end_of_pieces(object.pieces);
@@ -80,21 +144,19 @@ Job<> CutCheck::read_object(const WantedObject& object) {
             [&](const auto& done) { store.store().size_of(object.key, done); }));
         co_return size < needed ? wrong_size(object.key, size, needed) : Status();
     }
-    const SharedBytes bytes = CO_TRY(co_await store.get(object.key, kObjectBytesMax));
-    if (bytes.size() < needed) {
-        co_return wrong_size(object.key, bytes.size(), needed);
-    }
-    auto checked =
-        store.compute<void>([bytes, pieces = object.pieces, depth = x_depth]() -> Status {
-            for (const Piece& piece : pieces) {
-                TRY(check_piece(piece, bytes.view().subspan(piece.position, piece.size)));
-            }
-            if (depth == Depth::everything && pieces.front().is_shared) {
-                TRY(read_pack_index(bytes.view(), object_of(pieces.front())));
-            }
-            return {};
+    std::uint64_t first = 0;
+    const SharedBytes bytes = CO_TRY(co_await read_from(object, first));
+    const auto intact = std::make_shared<std::vector<std::uint32_t>>();
+    auto checking =
+        store.compute<void>([bytes, first, intact, pieces = object.pieces, depth = x_depth] {
+            return check_pieces(pieces, bytes.view(), first, depth, *intact);
         });
-    co_return about_object(object.key, co_await checked);
+    const Status checked = about_object(object.key, co_await checking);
+    for (const std::uint32_t position : *intact) {
+        x_intact_pieces.emplace(object_of(object.pieces.front()), position);
+    }
+    co_return first + bytes.size() < needed ? wrong_size(object.key, bytes.size(), needed)
+                                            : checked;
 }
 
 Job<> CutCheck::check_object(const WantedObject& object) {
@@ -107,6 +169,7 @@ Job<> CutCheck::check_object(const WantedObject& object) {
         }
     } else if (is_damage(read.error())) {
         x_progress->damaged.insert(id);
+        x_findings.damaged_keys.insert(object.key);
     }
     co_return note(read, id.birth);
 }
@@ -134,7 +197,7 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
     const Image& image = *wanted.image;
     const auto part = co_await TieredPart::read(x_backup, wanted.id, image.tier);
     if (!part) {
-        co_return note(fail(part.error()), spoiled_from);
+        co_return note_tiered(fail(part.error()), wanted, nullptr, spoiled_from);
     }
     std::map<std::string, std::uint64_t> sizes;
     // A restored log begins with the state of the producers behind the last adopted segment.
@@ -153,41 +216,80 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
         const std::string key = part->key_of(segment);
         const auto found = sizes.find(key);
         if (found == sizes.end()) {
-            (void)note(fail(Errc::not_found, "the object " + key + " is missing"), spoiled_from);
+            (void)note_tiered(fail(Errc::not_found, "the object " + key + " is missing"), wanted,
+                              &segment, spoiled_from);
         } else if (found->second != segment.object_bytes()) {
-            (void)note(wrong_size(key, found->second, segment.object_bytes()), spoiled_from);
+            (void)note_tiered(wrong_size(key, found->second, segment.object_bytes()), wanted,
+                              &segment, spoiled_from);
         } else if (segment.end_offset == adopted_end) {
-            CO_TRY(note(co_await check_state(*part, segment), spoiled_from));
+            CO_TRY(
+                note_tiered(co_await check_state(*part, segment), wanted, &segment, spoiled_from));
         } else if (x_depth != Depth::sizes && segment.end_offset > adopted_end &&
-                   !x_intact_segments.contains(segment.stamp)) {
+                   !x_intact_segments.contains(segment.stamp) &&
+                   !(x_trusts && x_trusts(key, found->second))) {
             x_progress->total_bytes += static_cast<std::int64_t>(segment.bytes);
             unread.push_back(segment);
         }
     }
     for (const bucket::RemoteSegment& segment : unread) {
-        CO_TRY(note(co_await check_segment(*part, segment), spoiled_from));
+        const Status read = co_await check_segment(*part, segment);
+        if (!read) {
+            x_findings.damaged_keys.insert(part->key_of(segment));
+        }
+        CO_TRY(note_tiered(read, wanted, &segment, spoiled_from));
     }
     co_return {};
 }
 
 Job<Findings> CutCheck::check(CutName name) {
     x_findings = {};
-    const auto cut = co_await x_backup.load_without_purged(name);
+    const auto cut = co_await x_backup.load_without_purged(
+        name, x_topic_id.is_zero() ? TopicFilter() : only_topic(x_topic_id));
     if (!cut) {
         CO_TRY(note(fail(cut.error()), name.number));
         co_return x_findings;
     }
-    x_lacks_topic = !x_topic_id.is_zero() && !cut->topics.contains(x_topic_id);
-    if (x_topic_id.is_zero()) {
-        const auto metadata = co_await x_backup.read_metadata(cut->metadata());
-        CO_TRY(note(metadata ? Status() : fail(metadata.error()), cut->metadata().birth));
-        if (!metadata) {
-            x_progress->damaged.insert(cut->metadata());
+    co_return co_await check(*cut);
+}
+
+Job<Findings> CutCheck::check(const Cut& cut) {
+    x_findings = {};
+    x_lacks_topic = !x_topic_id.is_zero() && !cut.topics.contains(x_topic_id);
+    if (x_topic_id.is_zero() && !x_intact_metadata.contains(cut.metadata())) {
+        CO_TRY(co_await check_metadata(cut.metadata()));
+    }
+    co_return co_await check_topics(cut);
+}
+
+void CutCheck::note_lost_pieces(const PartitionId& id, const Image& image) {
+    std::int64_t from = std::max(image.start_offset, image.tier.end_offset);
+    for (const Piece& piece : image.pieces) {
+        const std::int64_t to = std::min(piece.end_offset, restored_end(image));
+        if (!x_intact_pieces.contains({object_of(piece), piece.position})) {
+            x_findings.lost.push_back({id.topic_id, id.index, from, to});
+        }
+        from = std::max(from, to);
+    }
+}
+
+Job<Findings> CutCheck::check_records(const Cut& cut) {
+    x_findings = {};
+    CO_TRY(co_await check_topics(cut));
+    for (const auto& [id, topic] : cut.topics) {
+        for (std::int32_t index = 0; const Shared<Image>& image : topic->partitions) {
+            note_lost_pieces({id, index++}, *image);
         }
     }
+    co_return x_findings;
+}
+
+Job<Findings> CutCheck::check_topics(const Cut& cut) {
     std::vector<WantedObject> objects;
     std::vector<WantedTier> tiered;
-    collect(*cut, objects, tiered);
+    collect(cut, objects, tiered);
+    std::erase_if(objects, [this](const WantedObject& object) {
+        return x_trusts && x_trusts(object.key, end_of_pieces(object.pieces));
+    });
     x_progress->done_bytes = x_progress->total_bytes = 0;
     for (const WantedObject& object : objects) {
         x_progress->total_bytes += static_cast<std::int64_t>(object.bytes);
@@ -197,7 +299,7 @@ Job<Findings> CutCheck::check(CutName name) {
         [&](std::size_t i) { return check_object(objects[i]); }));
     CO_TRY(co_await jobs::in_parallel(
         tiered.size(), x_depth == Depth::sizes ? kSizesAskedAtOnce : kObjectsReadAtOnce,
-        [&](std::size_t i) { return check_tiered(tiered[i], name.number); }));
+        [&](std::size_t i) { return check_tiered(tiered[i], cut.name.number); }));
     co_return x_findings;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/backup/format/catalogue.h"
 #include "lib/kafka/backup_terms.h"
 #include "lib/kafka/topic_name.h"
 
@@ -13,13 +14,28 @@ namespace millrace::broker::archive {
 namespace {
 
 constexpr std::size_t kLatestCutsTried = 4;
+constexpr std::size_t kChoicesShown = 10;
+constexpr std::string_view kSpanMagic = "MILLSPAN";
+constexpr std::uint64_t kSpanBytesMax = 4096;
+constexpr std::int64_t kUsualIntervalMs = 10'000;
+// A round of the controller may be this late without counting as a gap.
+constexpr std::int64_t kRoundDelayMs = 2'000;
 
-bool has_all_of(const Cut& cut, const kafka::Uuid& id, bool allows_partial) {
+std::int64_t interval_of(const kafka::CutHeader& header) {
+    return header.interval_ms < 0 ? kUsualIntervalMs
+                                  : std::min(header.interval_ms, kImplausibleLeadMs);
+}
+
+bool has_all_of(const Cut& cut, const kafka::Uuid& id, const Command& command) {
+    const auto is_complete = [&](std::string_view name) {
+        const Topic* topic = cut.find(name);
+        return topic == nullptr || topic->is_complete();
+    };
     const auto topic = cut.topics.find(id);
-    const Topic* transactions = cut.find(kafka::kTransactionTopic);
     return topic != cut.topics.end() &&
-           (allows_partial ||
-            (topic->second->is_complete() && (!transactions || transactions->is_complete())));
+           (command.allows_partial ||
+            (topic->second->is_complete() && is_complete(kafka::kTransactionTopic) &&
+             (!command.brings_offsets || is_complete(kafka::kGroupTopic))));
 }
 
 // The cuts around a deletion lack the topic's partitions, and others may lack unrelated ones.
@@ -36,64 +52,243 @@ std::vector<CutName> candidates_up_to(CutNames cuts, std::int64_t number) {
     return names;
 }
 
-// The error for a damaged cut names an earlier one to try.
-Job<Cut> load_anchor(const Backup& backup, CutNames cuts, CutName name) {
-    auto cut = co_await backup.load(name);
-    if (!cut && is_damage(cut.error())) {
-        std::optional<CutName> before;
-        for (const CutName& other : cuts) {
-            if (other.is_full && other.number <= name.number) {
-                before = last_whole(cuts, other.number);
-            }
-        }
-        cut.error().message +=
-            before ? fmt::format("; {} does not build on it", before->describe()) : std::string();
+Job<Currency> read_currency(const Backup& backup) {
+    const auto bytes = co_await backup.store().get(backup.keys().current(), kSpanBytesMax);
+    if (!bytes && !is_damage(bytes.error())) {
+        co_return fail(bytes.error());
     }
-    co_return cut;
+    const auto span = unwrap<kafka::CutSpan>(kSpanMagic, {}, bytes ? bytes->view() : BytesView());
+    co_return span ? Currency{CutName::parse(span->cut).value_or(CutName()), span->until_ms}
+                   : Currency();
 }
 
-Job<> select_topic(const Backup& backup, const Command& command, Selection& selection) {
-    const Cut anchor = CO_TRY(co_await load_anchor(backup, selection.cuts, selection.cut));
-    auto earlier = departures_named(anchor, command.topic);
-    std::int64_t last = anchor.name.number;
-    selection.topic_id = topic_named(anchor, command.topic);
-    if (!selection.topic_id.is_zero()) {
-        selection.topic = anchor.topics.at(selection.topic_id)->name;
-    } else if (!earlier.empty() && command.cut < 0) {
-        selection.topic_id = earlier.front().topic_id;
-        selection.topic = earlier.front().name;
-        last = earlier.front().last_number;
-        earlier.erase(earlier.begin());
-    } else {
-        co_return fail(Errc::not_found,
-                       fmt::format("{} has no topic {:.249}; millrace backup list shows the topics",
-                                   anchor.name.describe(), command.topic));
+class CutSelector {
+ public:
+    CutSelector(const Backup& backup, const Command& command)
+        : x_backup(backup), x_command(command) {}
+
+    Job<Selection> run(Currency own) {
+        x_found.cuts = CO_TRY(co_await x_backup.list_kept());
+        const std::vector<CutName>& cuts = x_found.cuts;
+        x_current = own;
+        if (is_by_time() && !std::ranges::binary_search(cuts, own.cut)) {
+            x_current = CO_TRY(co_await read_currency(x_backup));
+        }
+        WantedCut wanted{x_command.cut, x_command.time_ms, true,
+                         !cuts.empty() && cuts.back() == x_current.cut ? x_current.until_ms : -1};
+        const CutName latest = CO_TRY(choose_cut(cuts, wanted));
+        x_latest = latest;
+        if (x_command.topic.empty()) {
+            wanted.allows_partial = x_command.allows_partial;
+            x_found.cut = CO_TRY(choose_cut(cuts, wanted));
+        } else {
+            CO_TRY(co_await find_topic());
+            CO_TRY(co_await find_cut_of_topic());
+        }
+        if (x_found.cut != x_latest) {
+            CO_TRY(co_await check_later_cuts());
+        }
+        if (is_by_time() && x_latest == latest) {
+            CO_TRY(co_await check_span());
+        }
+        x_found.content = x_loaded[x_found.cut];
+        co_return std::move(x_found);
     }
-    if (!earlier.empty()) {
-        selection.notes.push_back(fmt::format(
-            "An earlier topic named {} existed until {}. To get that one, pass --topic {}.",
-            selection.topic, exact_time(earlier.front().last_ms),
-            earlier.front().topic_id.to_string()));
+
+ private:
+    bool is_by_time() const { return x_command.time_ms >= 0 && x_command.cut < 0; }
+    bool wants_latest() const { return x_command.time_ms < 0 && x_command.cut < 0; }
+
+    Status object(const std::string& why) {
+        if (x_command.action != std::to_underlying(kafka::BackupAction::verify)) {
+            return fail(Errc::not_found, why);
+        }
+        x_found.notes.push_back("A restore would be refused: " + why + ".");
+        return {};
     }
-    if (const auto purged = CO_TRY(co_await backup.list_purged());
-        purged.contains(selection.topic_id)) {
-        co_return fail(Errc::not_found,
-                       fmt::format("the topic {} has been purged", selection.topic));
+
+    // The error for a damaged cut names an earlier one to try.
+    Job<const Cut*> load(CutName name) {
+        if (x_loaded[name] != nullptr) {
+            co_return x_loaded[name].get();
+        }
+        auto cut =
+            co_await x_backup.load(name, needed_topics(x_command.topic, x_command.brings_offsets));
+        if (!cut && is_damage(cut.error())) {
+            std::optional<CutName> before;
+            for (const CutName& other : x_found.cuts) {
+                if (other.is_full && other.number <= name.number) {
+                    before = last_whole(x_found.cuts, other.number);
+                }
+            }
+            cut.error().message +=
+                before ? fmt::format("; {} does not build on it", before->describe()) : "";
+        }
+        x_loaded[name] = std::make_shared<const Cut>(CO_TRY(std::move(cut)));
+        co_return x_loaded[name].get();
     }
-    const auto candidates =
-        command.cut >= 0 ? std::vector{anchor.name} : candidates_up_to(selection.cuts, last);
-    for (const CutName& name : candidates) {
-        const Cut cut = name == anchor.name ? anchor : CO_TRY(co_await backup.load(name));
-        if (has_all_of(cut, selection.topic_id, command.allows_partial)) {
-            selection.cut = name;
+
+    // The latest comes first.
+    Job<std::vector<kafka::CutDeparture>> find_namesakes() {
+        const Cut& anchor = *CO_TRY(co_await load(x_latest));
+        std::vector<kafka::CutDeparture> found;
+        if (wants_latest() && !anchor.header.void_ranges.empty()) {
+            found = CO_TRY(co_await read_catalogue(x_backup, x_found.cuts)).named(x_command.topic);
+        } else if (x_command.cut < 0) {
+            found = departures_named(anchor, x_command.topic);
+        }
+        const kafka::Uuid id = topic_named(anchor, x_command.topic);
+        std::erase_if(found, [&](const auto& gone) {
+            return gone.topic_id == id || gone.last_number < x_found.cuts.front().number;
+        });
+        if (!id.is_zero()) {
+            found.insert(found.begin(), {id, anchor.topics.at(id)->name, x_latest.number, -1});
+        }
+        co_return found;
+    }
+
+    Job<> find_topic() {
+        auto found = CO_TRY(co_await find_namesakes());
+        if (found.empty()) {
+            co_return fail(
+                Errc::not_found,
+                fmt::format("{} has no topic {:.249}; millrace backup list shows the topics",
+                            x_latest.describe(), x_command.topic));
+        }
+        const kafka::CutDeparture chosen = found.front();
+        const auto purged = CO_TRY(co_await x_backup.list_purged());
+        if (purged.contains(chosen.topic_id)) {
+            co_return fail(Errc::not_found, "the topic " + chosen.name + " has been purged");
+        }
+        x_found.topic_id = chosen.topic_id;
+        x_found.topic = chosen.name;
+        x_last_number = chosen.last_number;
+        std::erase_if(found, [&](const auto& other) { return purged.contains(other.topic_id); });
+        if (found.size() == 1) {
             co_return {};
         }
+        if (!wants_latest() && chosen.last_ms < 0) {
+            x_found.notes.push_back(fmt::format(
+                "An earlier topic named {} existed until {}. To get that one, pass --topic {}.",
+                chosen.name, exact_time(found[1].last_ms), found[1].topic_id.to_string()));
+            co_return {};
+        }
+        std::vector<std::string> choices;
+        for (const kafka::CutDeparture& topic : found | std::views::take(kChoicesShown)) {
+            choices.push_back(fmt::format(
+                "--topic {} for the one that {}", topic.topic_id.to_string(),
+                topic.last_ms < 0 ? "exists" : "was deleted after " + exact_time(topic.last_ms)));
+        }
+        co_return object(fmt::format("{} topics have had the name {}. Pass {}", found.size(),
+                                     chosen.name, fmt::join(choices, ", or ")));
     }
-    co_return fail(Errc::not_found,
-                   fmt::format("no cut that fits has all of the topic {}; --allow-partial takes "
-                               "one that lacks records",
-                               selection.topic));
-}
+
+    Job<> find_cut_of_topic() {
+        const auto candidates = x_command.cut >= 0 ? std::vector{x_latest}
+                                                   : candidates_up_to(x_found.cuts, x_last_number);
+        for (const CutName& name : candidates) {
+            const Cut& cut = *CO_TRY(co_await load(name));
+            if (has_all_of(cut, x_found.topic_id, x_command)) {
+                x_found.cut = name;
+                x_latest = candidates.front();
+                co_return {};
+            }
+        }
+        co_return fail(Errc::not_found,
+                       fmt::format("no cut that fits has all of the topic {}; --allow-partial "
+                                   "takes one that lacks records",
+                                   x_found.topic));
+    }
+
+    // A damaged cut may have had anything. Damage of the earlier one is left to its check.
+    Job<bool> may_have_more(CutName later, CutName earlier) {
+        const auto first = co_await load(earlier);
+        const auto second = first ? co_await load(later) : first;
+        if (!second) {
+            co_return is_damage(second.error()) ? Result<bool>(first.has_value())
+                                                : fail(second.error());
+        }
+        const kafka::Uuid& id = x_found.topic_id;
+        co_return has_more(**second, **first, id) ||
+            (!id.is_zero() && !(*second)->topics.contains(id));
+    }
+
+    // The backup of a cluster whose brokers fail one by one ends with a few partial cuts. Whoever
+    // asks for its latest whole cut loses no more by them than by the usual delay of a cut.
+    Job<> check_later_cuts() {
+        constexpr std::int64_t kLastIntervals = 3;
+        const bool loses = CO_TRY(co_await may_have_more(x_latest, x_found.cut));
+        const std::string later = fmt::format(
+            "cuts after {}, up to {}, are partial{}", x_found.cut.describe(), x_latest.describe(),
+            loses ? ", and have records or topics that it lacks" : " and add no record");
+        const Shared<Cut>& chosen = x_loaded[x_found.cut];
+        if (!loses ||
+            (wants_latest() && x_command.topic.empty() &&
+             std::abs(x_latest.time_ms - x_found.cut.time_ms) <
+                 std::max(kLastIntervals * interval_of(chosen->header), kUsualIntervalMs))) {
+            x_found.notes.push_back("The " + later + ". --allow-partial takes the last of them.");
+            co_return {};
+        }
+        co_return object(fmt::format(
+            "the {}. --allow-partial takes the last of them, and --cut {} goes back to the whole one",
+            later, x_found.cut.number));
+    }
+
+    // Nothing if the cut is damaged.
+    Job<std::optional<kafka::CutHeader>> header_of(CutName name) const {
+        auto header = co_await x_backup.read_header(name);
+        if (!header && is_damage(header.error())) {
+            co_return std::optional<kafka::CutHeader>();
+        }
+        co_return std::optional(CO_TRY(std::move(header)));
+    }
+
+    // A cut stands for the time from its own until it was last seen to be current.
+    Job<> check_span() {
+        const std::int64_t time_ms = x_command.time_ms;
+        const auto own = CO_TRY(co_await header_of(x_latest)).value_or(kafka::CutHeader());
+        if (own.previous_until_ms >= time_ms && own.previous_until_ms > x_latest.time_ms &&
+            own.previous_until_ms - kImplausibleLeadMs < time_ms) {
+            co_return object(fmt::format(
+                "the controller's clock has gone back before {}, so that cut may have records from "
+                "after {}. Choose it or cut {} with --cut",
+                x_latest.describe(), exact_time(time_ms), own.previous_number));
+        }
+        const auto next = std::ranges::upper_bound(x_found.cuts, x_latest);
+        if (next == x_found.cuts.end()) {
+            co_return {};
+        }
+        const auto header = CO_TRY(co_await header_of(*next));
+        const std::int64_t until = std::max(
+            {x_latest.time_ms, x_current.cut == x_latest ? x_current.until_ms : -1,
+             header && header->previous_number == x_latest.number ? header->previous_until_ms
+                                                                  : -1});
+        if (time_ms - until <= 2 * interval_of(own) + kRoundDelayMs ||
+            !CO_TRY(co_await may_have_more(*next, x_latest))) {
+            co_return {};
+        }
+        if (header && header->interval_ms < 0) {
+            x_found.notes.push_back(fmt::format(
+                "The next cut is {}. The release that wrote it did not record whether the cluster "
+                "was idle until then, or the backup was interrupted.",
+                next->describe()));
+            co_return {};
+        }
+        co_return object(fmt::format(
+            "no cut shows the state at {}: the backup has a gap from {} to {}, in which records "
+            "were written. --cut {} takes the state before it, and --cut {} the one after it",
+            exact_time(time_ms), exact_time(until), exact_time(next->time_ms), x_latest.number,
+            next->number));
+    }
+
+    const Backup& x_backup;
+    const Command& x_command;
+    Selection x_found;
+    Currency x_current;
+    CutName x_latest;                // the last one that fits, even if it is partial
+    std::int64_t x_last_number = 0;  // no later cut has the topic
+    std::map<CutName, Shared<Cut>> x_loaded;
+};
 
 }  // namespace
 
@@ -121,7 +316,7 @@ kafka::Uuid topic_named(const Cut& cut, std::string_view topic) {
 Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id, Command command) {
     using enum kafka::BackupAction;
     const auto action = static_cast<kafka::BackupAction>(command.action);
-    const bool is_whole_restore = action == restore && command.topic.empty();
+    const bool is_whole_restore = (action == restore || action == plan) && command.topic.empty();
     if (is_whole_restore && command.source == own_cluster_id) {
         co_return fail(Errc::invalid_argument,
                        "a cluster cannot be restored from its own backup; start one with empty "
@@ -133,7 +328,8 @@ Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id
         (command.source.empty() || command.source == own_cluster_id)) {
         co_return Backup(store, own_cluster_id);
     }
-    const bool may_guess = own_cluster_id.empty() || (action != purge && action != unpin);
+    const bool may_guess =
+        own_cluster_id.empty() || (action != purge && action != unpin && action != retire);
     if (command.source.empty() && ids.size() == 1 && may_guess) {
         co_return Backup(store, ids.front());
     }
@@ -161,23 +357,26 @@ Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id
                                fmt::join(ids, ", ")));
 }
 
-Job<Selection> select_cut(Backup backup, Command command, std::int64_t current_until_ms) {
-    Selection selection{CO_TRY(co_await backup.list_kept())};
-    const bool has_topic = !command.topic.empty();
-    selection.cut =
-        CO_TRY(choose_cut(selection.cuts, {command.cut, command.time_ms,
-                                           command.allows_partial || has_topic, current_until_ms}));
-    if (has_topic) {
-        CO_TRY(co_await select_topic(backup, command, selection));
+Job<Selection> select_cut(Backup backup, Command command, Currency own) {
+    CutSelector selector(backup, command);
+    co_return co_await selector.run(own);
+}
+
+TopicFilter needed_topics(std::string topic, bool brings_offsets) {
+    if (topic.empty()) {
+        return nullptr;
     }
-    const CutName last =
-        CO_TRY(choose_cut(selection.cuts, {command.cut, command.time_ms, true, current_until_ms}));
-    if (!has_topic && last != selection.cut) {
-        selection.notes.push_back(fmt::format(
-            "The later cuts, up to {}, lack partitions. --allow-partial takes the last of them.",
-            last.describe()));
-    }
-    co_return selection;
+    return
+        [topic = std::move(topic), brings_offsets](const kafka::Uuid& id, std::string_view name) {
+            return name == topic || name == kafka::kTransactionTopic ||
+                   (brings_offsets && name == kafka::kGroupTopic) || id.to_string() == topic;
+        };
+}
+
+Job<> write_currency(Backup backup, Currency currency) {
+    const kafka::CutSpan span{currency.cut.to_string(), currency.until_ms};
+    co_return co_await backup.store().put(backup.keys().current(),
+                                          SharedBytes(wrap(kSpanMagic, {}, span)));
 }
 
 }  // namespace millrace::broker::archive

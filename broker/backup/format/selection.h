@@ -17,11 +17,18 @@ struct Selection {
     kafka::Uuid topic_id = {};  // zero if the command names no topic
     std::string topic = {};
     std::vector<std::string> notes = {};
+    Shared<Cut> content = nullptr;  // if it had to be loaded; see needed_topics
 };
 
 // For a topic, that is the last cut which has all of it and the state of the transactions.
-// current_until_ms is as in WantedCut. Errors: also not_found.
-Job<Selection> select_cut(Backup backup, Command command, std::int64_t current_until_ms = -1);
+// It refuses a restore that would get another state than the one asked for, and gives verify a note
+// instead. `own` is of the cluster that asks. Errors: also not_found.
+Job<Selection> select_cut(Backup backup, Command command, Currency own = {});
+
+// What the restore of the topic with this name or id reads. That of an empty name reads all.
+TopicFilter needed_topics(std::string topic, bool brings_offsets);
+// Lets others choose a cut by a time after the last one.
+Job<> write_currency(Backup backup, Currency currency);
 
 // The deleted topics that a name or an id stands for, with the latest first.
 std::vector<kafka::CutDeparture> departures_named(const Cut& cut, std::string_view topic);

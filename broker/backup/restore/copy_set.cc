@@ -1,6 +1,7 @@
 #include "broker/backup/restore/copy_set.h"
 
 #include "broker/backup/restore/restore_plan.h"
+#include "broker/backup/restore/restore_source.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::backup {
@@ -31,27 +32,28 @@ void CopySet::drop_unused() {
 // Null while the cut is being read. After an error the next call reads it again.
 Result<const archive::Cut*> CopySet::cut_of(const archive::Backup& backup, const Restore& restore) {
     const auto name = archive::CutName::parse(restore.cut);
-    if (!name) {
-        return fail(Errc::invalid_argument, "the order names no cut");
+    if (!name || restore.topics.empty()) {
+        return fail(Errc::invalid_argument, "the order names no cut or no topic");
     }
-    Source& source = x_sources[restore.cut];
+    const Restore::Topic& first = restore.topics.front();
+    const CutPart part{
+        *name, first.topic_id == first.source_topic_id ? kafka::Uuid() : first.source_topic_id};
+    Source& source = x_sources[part.key()];
     source.used_at = x_context.loop().now();
     if (source.cut && !*source.cut) {
         return fail(std::exchange(source.cut, std::nullopt)->error());
     }
     if (!source.cut && source.load.size() == 0) {
-        const auto load = [](archive::Backup own, archive::CutName cut) -> Job<archive::Cut> {
-            co_return co_await own.load(cut);
-        };
-        source.load.start(load(backup, *name),
-                          [&source](Result<archive::Cut> cut) { source.cut = std::move(cut); });
+        source.load.start(load_part(x_context, backup, part),
+                          [&source](auto cut) { source.cut = std::move(cut); });
     }
-    return source.cut && *source.cut ? &**source.cut : nullptr;
+    return source.cut && *source.cut ? (*source.cut)->get() : nullptr;
 }
 
 // No transactional id survives a restore, so their topic begins empty.
 void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
-                           const Restore::Topic& wanted, kafka::CopyReport& report) {
+                           const Restore::Topic& wanted, const LostRanges& lost,
+                           kafka::CopyReport& report) {
     const std::string* name = x_context.services.metadata.topic_name(wanted.topic_id);
     if (name == nullptr) {
         return;
@@ -66,13 +68,14 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
         }
         Copy& entry = x_copies[{wanted.topic_id, index}];
         entry.used_at = x_context.loop().now();
-        if (entry.copy == nullptr || entry.copy->leader_epoch() != epoch) {
+        if (entry.copy == nullptr || !entry.copy->is_for(common.epoch_floor, epoch)) {
             CopyPlan plan = common;
             plan.source = {wanted.source_topic_id, index};
             plan.topic_id = wanted.topic_id;
             plan.image = topic.name == kafka::kTransactionTopic
                              ? std::make_shared<const archive::Image>()
                              : topic.partitions.begin()[index];
+            plan.lost = plan.image->end_offset > 0 ? lost_in(lost, plan.source) : LostRanges();
             plan.leader_epoch = epoch;
             plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
             for (const kafka::PreparedCommit& commit : wanted.commits) {
@@ -88,19 +91,24 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
     }
 }
 
-Result<kafka::CopyReport> CopySet::follow(const kafka::CopyOrders& orders) {
+Result<kafka::CopyReport> CopySet::follow(BytesView body) {
+    // Version 1 only appends to version 0, which the controller of an earlier release sends.
+    wire::Reader in(body);
+    auto decoded = kafka::CopyOrders::decode(in, 1);
+    const auto orders = TRY(decoded ? std::move(decoded) : message_in<kafka::CopyOrders>(body));
     if (x_timer == runtime::TimerId::none) {
         x_timer = x_context.loop().run_after(kUnusedTimeMax, [this] { drop_unused(); });
     }
     kafka::CopyReport report;
     for (const Restore& restore : orders.restores) {
-        const CopyPlan common{.backup = TRY(x_context.backup_of(restore.source)),
+        const CopyPlan common{.backup = TRY(source_backup(x_context, restore.source)),
                               .epoch_floor = restore.epoch_floor,
                               .adopts_tiered = restore.adopts_tiered};
         const archive::Cut* cut = TRY(cut_of(common.backup, restore));
         for (const Restore::Topic& wanted : restore.topics) {
             if (cut != nullptr && cut->topics.contains(wanted.source_topic_id)) {
-                follow_topic(common, *cut->topics.at(wanted.source_topic_id), wanted, report);
+                follow_topic(common, *cut->topics.at(wanted.source_topic_id), wanted, orders.lost,
+                             report);
             }
         }
     }

@@ -14,14 +14,14 @@ class CopySet {
     CopySet(const CopySet&) = delete;
     CopySet& operator=(const CopySet&) = delete;
 
-    // Begins what is not under way, and reports. Errors: those of reading a cut.
-    Result<kafka::CopyReport> follow(const kafka::CopyOrders& orders);
+    // Begins the CopyOrders that are not under way, and reports. Errors: those of reading a cut.
+    Result<kafka::CopyReport> follow(BytesView body);
     void clear();
 
  private:
     using Restore = kafka::CopyOrders::Restore;
     struct Source {
-        std::optional<Result<archive::Cut>> cut;  // nothing while it is being read
+        std::optional<Result<Shared<archive::Cut>>> cut;  // nothing while it is being read
         Instant used_at{};
         jobs::Jobs load;
     };
@@ -32,12 +32,13 @@ class CopySet {
 
     Result<const archive::Cut*> cut_of(const archive::Backup& backup, const Restore& restore);
     void follow_topic(const CopyPlan& common, const archive::Topic& topic,
-                      const Restore::Topic& wanted, kafka::CopyReport& report);
+                      const Restore::Topic& wanted, const LostRanges& lost,
+                      kafka::CopyReport& report);
     void drop_unused();
 
     BackupContext& x_context;
     CopyTurns x_turns;
-    std::map<std::string, Source> x_sources;  // by the name of the cut
+    std::map<std::string, Source> x_sources;  // by CutPart::key
     std::map<archive::PartitionId, Copy> x_copies;
     runtime::TimerId x_timer = runtime::TimerId::none;
 };

@@ -36,7 +36,8 @@ CopyWatch::CopyWatch(ControlContext& context, const RestoredTopics& topics,
         x_names[wanted.topic_id] = topic.name;
         for (std::int32_t index = 0; const Shared<archive::Image>& image : topic.partitions) {
             const auto bytes = tiered.find({wanted.source_topic_id, index});
-            Pending& pending = x_pending[{wanted.topic_id, index++}];
+            Pending& pending = x_pending[{wanted.topic_id, index}];
+            pending.source = {wanted.source_topic_id, index++};
             pending.image =
                 topic.name == kafka::kTransactionTopic ? std::make_shared<archive::Image>() : image;
             pending.tiered_bytes = bytes == tiered.end() ? 0 : bytes->second;
@@ -50,6 +51,7 @@ Job<> CopyWatch::ask(std::int32_t broker, const Bytes& body, std::string& proble
     const auto report = answer ? message_in<kafka::CopyReport>(*answer) : fail(answer.error());
     if (!report) {
         problem = fmt::format("broker {}: {}", broker, report.error().message);
+        x_stall = x_stall.value_or(Stall());
         co_return {};
     }
     for (const kafka::CopyReport::Partition& partition : report->partitions) {
@@ -63,6 +65,7 @@ Job<> CopyWatch::ask(std::int32_t broker, const Bytes& body, std::string& proble
         } else if (!partition.problem.empty()) {
             problem = fmt::format("{}-{}: {}", x_names.at(partition.topic_id), partition.index,
                                   partition.problem);
+            x_stall = {found->second.source, partition.end_offset};
         }
     }
     co_return {};
@@ -83,7 +86,9 @@ std::string CopyWatch::why_waiting() const {
 Job<> CopyWatch::run(std::function<Job<>()> check) {
     auto& topics = x_orders.restores.front().topics;
     while (!x_pending.empty()) {
-        const Bytes body = body_of(x_orders);
+        wire::Writer out;
+        x_orders.encode(out, 1);
+        const Bytes body = out.take();
         const std::vector<std::int32_t> brokers = x_context.live_brokers();
         std::string problem;
         CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {

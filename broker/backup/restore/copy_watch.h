@@ -19,8 +19,17 @@ class CopyWatch {
     // Ends when every partition is committed. An error of check, which runs in each round, ends it too.
     Job<> run(std::function<Job<>()> check);
 
+    // Where a broker has last reported a problem. The id is that in the cut, or zero if the broker
+    // could not begin at all.
+    struct Stall {
+        archive::PartitionId id;
+        std::int64_t offset = 0;
+    };
+    std::optional<Stall> take_stall() { return std::exchange(x_stall, std::nullopt); }
+
  private:
     struct Pending {
+        archive::PartitionId source;
         Shared<archive::Image> image;
         std::uint64_t tiered_bytes = 0;
         std::int64_t end_offset = 0;
@@ -36,6 +45,7 @@ class CopyWatch {
     std::string& x_problem;
     std::map<archive::PartitionId, Pending> x_pending;  // by the id of the new topic
     std::map<kafka::Uuid, std::string> x_names;
+    std::optional<Stall> x_stall;
 };
 
 }  // namespace millrace::broker::backup

@@ -100,6 +100,45 @@ std::vector<Bytes> GroupMembers::dismissals(std::int64_t now_millis) const {
     return batches;
 }
 
+Status TopicOffsets::replay(BytesView batches) {
+    while (!batches.empty()) {
+        const auto header = log::parse_batch_header(batches);
+        if (!header || header->size > batches.size()) {
+            return fail(Errc::malformed, "a batch ends early");
+        }
+        const BytesView batch = batches.first(header->size);
+        batches = batches.subspan(header->size);
+        if (const auto marker = header->control() ? log::parse_marker(batch) : std::nullopt) {
+            end_transaction(header->producer_id, marker->commit);
+        }
+        const auto take = [&](const kafka::Record& record) {
+            const auto key = group::decode_key(*record.key).value_or(group::UnknownKey());
+            const auto* own = std::get_if<group::OffsetKey>(&key);
+            if (own == nullptr || own->at.topic != x_topic) {
+                return Status();
+            }
+            Commits& into = header->transactional() ? x_pending[header->producer_id] : x_committed;
+            if (!record.value) {
+                into[*own] = {++x_position};
+            } else if (const auto value = group::decode_offset_value(*record.value)) {
+                into[*own] = {++x_position, value->offset, value->metadata};
+            }
+            return Status();
+        };
+        TRY(visit_keyed_records(batch, take));
+    }
+    return {};
+}
+
+void TopicOffsets::end_transaction(std::int64_t producer_id, bool is_committed) {
+    for (const auto& [key, commit] : x_pending[producer_id]) {
+        if (is_committed && x_committed[key].position < commit.position) {
+            x_committed[key] = commit;
+        }
+    }
+    x_pending.erase(producer_id);
+}
+
 AppendSlice first_append(BytesView batches, std::size_t bytes_max) {
     const std::int64_t base = log::parse_batch_header(batches).value().base_offset;
     AppendSlice slice;

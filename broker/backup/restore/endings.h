@@ -38,6 +38,30 @@ class GroupMembers {
     std::map<std::string, std::set<group::ModernKey>> x_modern;
 };
 
+// The offsets that groups have in one topic, at the end of a partition of __consumer_offsets.
+class TopicOffsets {
+ public:
+    struct Commit {
+        std::int64_t position = 0;  // counts the records, since the latest one wins
+        std::int64_t offset = -1;   // -1 if it has been deleted
+        std::string metadata = {};
+    };
+    using Commits = std::map<group::OffsetKey, Commit>;
+
+    explicit TopicOffsets(std::string topic) : x_topic(std::move(topic)) {}
+
+    // Takes whole batches in order. Errors: malformed.
+    Status replay(BytesView batches);
+    void end_transaction(std::int64_t producer_id, bool is_committed);
+    const Commits& committed() const { return x_committed; }
+
+ private:
+    std::string x_topic;
+    std::int64_t x_position = 0;
+    Commits x_committed;
+    std::map<std::int64_t, Commits> x_pending;  // by the producer id
+};
+
 // The first batches that one append takes: they fit into the limit and into one segment. There is at
 // least one.
 struct AppendSlice {

@@ -7,10 +7,10 @@
 #include "broker/acl/nodes.h"
 #include "broker/cluster/token_nodes.h"
 #include "broker/link/model/link_record.h"
+#include "broker/link/model/source_access.h"
 #include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/cordon.h"
-#include "lib/sasl/sealing.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -75,19 +75,8 @@ link::LinkRecords links_in(const MetadataNodes& nodes) {
 
 Job<MetadataNodes> open_metadata(BackupContext& context, archive::Backup backup,
                                  archive::ObjectId id) {
-    const std::string key = CO_TRY(co_await context.key_for(backup.cluster_id()));
-    const Bytes sealed = CO_TRY(co_await backup.read_metadata(id));
-    auto opening =
-        backup.store().compute<Bytes>([key, sealed] { return sasl::unseal(key, sealed); });
-    const auto plain = co_await opening;
-    if (!plain) {
-        co_return fail(
-            Errc::invalid_argument,
-            fmt::format("the key is wrong: the millrace.backup.secret of this cluster is not "
-                        "the one that the cluster {} had at this cut",
-                        backup.cluster_id()));
-    }
-    auto metadata = CO_TRY(message_in<kafka::CutMetadata>(*plain));
+    const Bytes plain = CO_TRY(co_await context.keyring.open(backup, id));
+    auto metadata = CO_TRY(message_in<kafka::CutMetadata>(plain));
     MetadataNodes nodes;
     for (kafka::CutMetadata::Node& node : metadata.nodes) {
         nodes.emplace(as_text(node.path), std::move(node.data));
@@ -161,6 +150,25 @@ std::vector<std::string> running_links(const MetadataNodes& nodes) {
         }
     }
     return names;
+}
+
+std::vector<std::string> locked_links(const MetadataNodes& nodes, const Config& config) {
+    std::vector<std::string> names;
+    for (const auto& [name, record] : links_in(nodes)) {
+        if (!record.is_closed() && !link::decrypt_secrets(config, record.settings)) {
+            names.push_back(name);
+        }
+    }
+    return names;
+}
+
+Config config_after_import(const settings::BrokerConfig& config, const MetadataNodes& nodes) {
+    controller::ConfigMap for_all = config.for_all();
+    const auto found = nodes.find(controller::paths::config(controller::paths::kAllBrokersEntity));
+    if (found != nodes.end()) {
+        for_all.merge(controller::decode_config(found->second).value_or(controller::ConfigMap()));
+    }
+    return config.layered(for_all, config.own());
 }
 
 bool has_acls(const MetadataNodes& nodes) {

@@ -17,6 +17,10 @@ Job<> import_metadata(Znodes& znodes, const MetadataNodes& nodes);
 // The links are paused. They follow the topics, which a link would otherwise create.
 Job<> import_links(Znodes& znodes, const MetadataNodes& nodes);
 std::vector<std::string> running_links(const MetadataNodes& nodes);
+// The links whose passwords these settings cannot decrypt.
+std::vector<std::string> locked_links(const MetadataNodes& nodes, const Config& config);
+// The settings that this broker has once the nodes are imported.
+Config config_after_import(const settings::BrokerConfig& config, const MetadataNodes& nodes);
 bool has_acls(const MetadataNodes& nodes);
 
 // Changes the settings of an entity, and tells the brokers. Nothing is written without a change.

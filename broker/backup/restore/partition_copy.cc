@@ -33,6 +33,9 @@ bool has_no_records(const log::PartitionLog& log) {
 
 PartitionCopy::PartitionCopy(BackupContext& context, CopyTurns& turns, CopyPlan plan)
     : x_context(context), x_turns(turns), x_plan(std::move(plan)) {
+    if (!x_plan.lost.empty() && x_plan.lost.front().from <= x_start) {
+        x_start = std::min(x_plan.lost.front().to, x_end);
+    }
     x_job.start(run(), [](const Status& /*always_ok*/) {});
 }
 
@@ -110,8 +113,8 @@ Job<> PartitionCopy::await_adoption() {
 
 Job<> PartitionCopy::copy_records() {
     const std::int64_t own_end = CO_TRY(co_await wait_until_open())->log().log_end_offset();
-    archive::ImageReader reader(x_plan.backup, x_plan.source, x_plan.image,
-                                std::max(own_end, x_start));
+    IntactReader reader(x_plan.backup, x_plan.source, x_plan.image, x_plan.lost,
+                        std::max(own_end, x_start));
     std::deque<std::int64_t> ends;
     for (;;) {
         SharedBytes batches = CO_TRY(co_await reader.next());
@@ -123,6 +126,9 @@ Job<> PartitionCopy::copy_records() {
                 return Result<SharedBytes>(SharedBytes(retire_producers(batches.view())));
             });
             batches = CO_TRY(co_await retired);
+        }
+        if (!x_plan.lost.empty()) {
+            CO_TRY(co_await fill(x_start, log::parse_batch_header(batches.view())->base_offset));
         }
         CO_TRY(co_await append(batches));
         x_problem.clear();
@@ -176,11 +182,20 @@ Job<> PartitionCopy::reach_end() {
     if (x_start == x_end) {
         co_return CO_TRY(co_await wait_until_open())->log().truncate_fully_and_start_at(x_end);
     }
-    kafka::RecordBatchBuilder empty(
-        {.base_offset = kafka::Offset(x_end - 1),
-         .last_offset = kafka::Offset(x_end - 1),
-         .partition_leader_epoch = kafka::LeaderEpoch(CO_TRY(led())->log().epochs().latest())});
-    co_return co_await append(SharedBytes(empty.build()));
+    co_return co_await fill(x_plan.lost.empty() ? x_end - 1 : x_start, x_end);
+}
+
+// Covers the offsets that the log lacks with empty batches, since a gap would count as damage.
+Job<> PartitionCopy::fill(std::int64_t from, std::int64_t to) {
+    from = std::max(from, CO_TRY(led())->log().log_end_offset());
+    for (; from < to; from += INT32_MAX) {
+        kafka::RecordBatchBuilder empty(
+            {.base_offset = kafka::Offset(from),
+             .last_offset = kafka::Offset(std::min(to, from + INT32_MAX) - 1),
+             .partition_leader_epoch = kafka::LeaderEpoch(CO_TRY(led())->log().epochs().latest())});
+        CO_TRY(co_await append(SharedBytes(empty.build())));
+    }
+    co_return {};
 }
 
 Job<> PartitionCopy::append_endings(std::vector<Bytes> batches) {

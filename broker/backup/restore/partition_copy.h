@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/backup/context/backup_context.h"
-#include "broker/backup/format/image_reader.h"
+#include "broker/backup/restore/intact_reader.h"
 
 namespace millrace::broker::backup {
 
@@ -17,6 +17,7 @@ struct CopyPlan {
     bool adopts_tiered = false;
     bool stays_mirror = false;  // its open transactions are ended by its source
     std::set<std::int64_t> committed = {};
+    LostRanges lost = {};  // of this partition
 
     bool is_renamed() const { return topic_id != source.topic_id; }
 };
@@ -34,7 +35,10 @@ class PartitionCopy {
     // Both references outlive this object, which begins at once.
     PartitionCopy(BackupContext& context, CopyTurns& turns, CopyPlan plan);
 
-    std::int32_t leader_epoch() const { return x_plan.leader_epoch; }
+    // The restore that follows a cancelled one has the same topic ids, and a higher floor.
+    bool is_for(std::int32_t epoch_floor, std::int32_t leader_epoch) const {
+        return x_plan.epoch_floor == epoch_floor && x_plan.leader_epoch == leader_epoch;
+    }
     // Also raises the start of the log, once that is possible.
     kafka::CopyReport::Partition report();
 
@@ -46,6 +50,7 @@ class PartitionCopy {
     Job<> await_adoption();
     Job<> copy_records();
     Job<> append(SharedBytes batches);
+    Job<> fill(std::int64_t from, std::int64_t to);
     Job<> reach_end();
     Job<> dismiss_members();
     Job<> end_transactions();

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "broker/api/call/links.h"
-#include "broker/backup/restore/metadata_import.h"
+#include "broker/backup/restore/restore_survey.h"
 #include "broker/metadata/history.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/cordon.h"
@@ -19,6 +19,10 @@ namespace {
 using CommandResponse = kafka::RunBackupCommandResponse;
 
 constexpr std::size_t kRestoresKeptMax = 16;
+constexpr std::size_t kExcludedTopicsMax = 1000;
+// What a restore that is never confirmed adds to the leader epochs of the next one. The registry
+// skips ids in proportion, so drills must not take the full step.
+constexpr std::int32_t kDrillEpochStep = 100;
 
 std::unexpected<Error> refuse_restore(std::string why) {
     return fail(Errc::invalid_argument, std::move(why));
@@ -41,6 +45,14 @@ Status check_target(const api::Services& services, const archive::Command& comma
     if (command.topic.empty() != command.new_name.empty()) {
         return refuse_restore(
             "one topic is restored under a new name, so --topic and --as go together");
+    }
+    if (command.topic.empty() ? command.brings_offsets
+                              : command.skips_secrets || !command.excluded.empty()) {
+        return refuse_restore(
+            "--with-offsets is for one topic, and --exclude and --without-secret are for the whole cluster");
+    }
+    if (command.excluded.size() > kExcludedTopicsMax) {
+        return refuse_restore(fmt::format("at most {} topics can be left out", kExcludedTopicsMax));
     }
     if (!command.topic.empty()) {
         return services.backups->is_closed()
@@ -70,41 +82,32 @@ Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& recor
             (command.cut == cut.number ||
              (command.cut == order.asked_cut && command.time_ms == order.asked_time_ms &&
               command.allows_partial == order.allows_partial)) &&
-            (command.topic == order.topic || command.topic == order.source_topic_id.to_string());
+            (command.topic == order.topic || command.topic == order.source_topic_id.to_string()) &&
+            command.excluded == order.terms.excluded &&
+            command.skips_damage == order.terms.skips_damage &&
+            command.brings_offsets == order.terms.brings_offsets &&
+            command.skips_secrets == order.terms.skips_secrets;
         if (is_same) {
             return &order;
         }
         if (is_unconfirmed) {
             continue;
         }
-        return refuse_restore(fmt::format("a restore from {} of the cluster {} is running",
-                                          cut.describe(), order.source));
+        return refuse_restore(fmt::format(
+            "a restore from {} of the cluster {} is running; wait for it, or end it with millrace backup cancel",
+            cut.describe(), order.source));
     }
     return nullptr;
-}
-
-Status check_levels(const kafka::CutHeader& header) {
-    for (const auto& [name, level] : header.levels) {
-        const auto feature = kafka::feature_named(name);
-        if (!feature || level > kafka::info_of(*feature).max_level) {
-            return fail(
-                Errc::unsupported,
-                fmt::format("the backup has the feature level {}={}, which this release lacks; "
-                            "run the release that wrote it",
-                            name, level));
-        }
-    }
-    return {};
 }
 
 // Clients may have seen the numbers of later cuts, and of earlier restores.
 Job<archive::RestoreNote> next_numbers(archive::Backup backup, archive::CutName newest,
                                        kafka::CutHeader chosen) {
-    const auto latest = co_await backup.load(newest);
+    const auto latest = co_await backup.read_header(newest);
     if (!latest && !archive::is_damage(latest.error())) {
         co_return fail(latest.error());
     }
-    const kafka::CutHeader& header = latest ? latest->header : chosen;
+    const kafka::CutHeader& header = latest ? *latest : chosen;
     std::int64_t epoch = std::max(header.highest_epoch, chosen.highest_epoch);
     std::int64_t producer_id = std::max(header.next_producer_id, chosen.next_producer_id);
     CO_TRY(
@@ -123,24 +126,6 @@ Job<archive::RestoreNote> next_numbers(archive::Backup backup, archive::CutName 
     co_return archive::RestoreNote{
         static_cast<std::int32_t>(epoch) + steps * controller::kEpochStep,
         producer_id + steps * controller::kProducerIdStep};
-}
-
-// Damage is left to the check of the restore, which names the newest cut that is whole.
-Job<kafka::CutHeader> check_readable(BackupContext& context, archive::Backup backup,
-                                     archive::CutName name, bool is_whole_cluster) {
-    const auto cut = co_await backup.load(name);
-    if (!cut) {
-        co_return archive::is_damage(cut.error()) ? Result<kafka::CutHeader>(kafka::CutHeader())
-                                                  : fail(cut.error());
-    }
-    if (is_whole_cluster) {
-        CO_TRY(check_levels(cut->header));
-        const auto nodes = co_await open_metadata(context, backup, cut->metadata());
-        if (!nodes && !archive::is_damage(nodes.error())) {
-            co_return fail(nodes.error());
-        }
-    }
-    co_return cut->header;
 }
 
 // The restore of the whole cluster is never forgotten, since its numbers and its pin still count.
@@ -173,9 +158,16 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
         .new_topic_id =
             command.topic.empty() ? kafka::Uuid() : kafka::Uuid::make(services.loop.random()),
         .new_name = command.new_name,
-        .is_quick = command.is_quick,
+        .is_quick = command.is_quick && !command.skips_damage,
         .state = std::string(name_of(RestoreState::checking)),
-        .adopts_tiered = command.topic.empty() && services.config.values().topics.log.has_bucket};
+        .adopts_tiered = command.topic.empty() && services.config.values().topics.log.has_bucket &&
+                         !command.is_read_only && !has_source_bucket(services.config.in_force()),
+        .report = selection.notes,
+        .terms = {.excluded = command.excluded,
+                  .skips_damage = command.skips_damage,
+                  .brings_offsets = command.brings_offsets,
+                  .is_read_only = command.is_read_only,
+                  .skips_secrets = command.skips_secrets}};
     kafka::BrokerRacks live;
     for (const auto& [id, known] : services.metadata.all_brokers()) {
         live[id] = "";
@@ -185,6 +177,56 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
         order.brokers.push_back(id);
     }
     return order;
+}
+
+// Damage is left to the plan, which names the newest cut that is whole.
+Job<kafka::RestoreOrder> draft_order(ControlContext& context, const archive::Command& command,
+                                     archive::Currency own) {
+    const api::Services& services = context.services;
+    CO_TRY(check_target(services, command));
+    bucket::StoreAccess& store = *CO_TRY(store_for(context.broker, command));
+    const archive::Backup backup =
+        CO_TRY(co_await archive::select_backup(store, services.cluster_id, command));
+    const archive::Selection selection = CO_TRY(co_await archive::select_cut(backup, command, own));
+    kafka::RestoreOrder order = order_for(services, command, selection);
+    order.source = backup.cluster_id();
+    share_part(context.broker, part_of(order), selection.content);
+    RestoreSurvey survey(context, backup, order);
+    const Status loaded = co_await survey.load();
+    if (!loaded && !archive::is_damage(loaded.error())) {
+        co_return fail(loaded.error());
+    }
+    const archive::RestoreNote numbers = CO_TRY(co_await next_numbers(
+        backup, selection.cuts.back(), loaded ? survey.cut().header : kafka::CutHeader()));
+    order.epoch_floor = numbers.epoch_floor;
+    order.first_producer_id = is_whole(order) ? numbers.first_producer_id : 0;
+    if (const kafka::RestoreOrder* last = context.watch.last_whole(); last && is_whole(order)) {
+        order.epoch_floor = std::max(order.epoch_floor, last->epoch_floor + 1);
+    }
+    co_return order;
+}
+
+// Writes the note and the pin. A bucket that denies that is only read.
+Job<> announce_order(const archive::Backup& backup, const archive::Pin& pin,
+                     kafka::RestoreOrder& order) {
+    Status written;
+    if (is_whole(order)) {
+        const archive::RestoreNote note{
+            order.epoch_floor - controller::kEpochStep + kDrillEpochStep, order.first_producer_id};
+        written = co_await backup.store().put(note.key(), {});
+    }
+    if (written) {
+        written = co_await backup.pin(pin);
+    }
+    if (!written && written.error().is_denied) {
+        order.terms.is_read_only = true;
+        order.adopts_tiered = false;
+        co_return {};
+    }
+    if (!written && written.error().code != Errc::not_found) {
+        written.error().message += ". --read-only restores without writing to the backup";
+    }
+    co_return written;
 }
 
 Job<> resume_link(api::Services& services, std::string name, const events::Asker& by) {
@@ -202,6 +244,12 @@ Job<> resume_link(api::Services& services, std::string name, const events::Asker
 }
 
 }  // namespace
+
+void abandon(kafka::RestoreOrder& order, std::string why) {
+    order.has_topics |= state_of(order) == RestoreState::copying;
+    order.state = name_of(RestoreState::cancelling);
+    order.problem = std::move(why);
+}
 
 events::Event restore_event(const kafka::RestoreOrder& order, const events::Asker& by) {
     const bool is_new = state_of(order) == RestoreState::checking;
@@ -221,37 +269,24 @@ events::Event restore_event(const kafka::RestoreOrder& order, const events::Aske
 }
 
 Job<CommandResponse> order_restore(ControlContext& context, archive::Command command,
-                                   std::int64_t own_whole_at_ms, const events::Asker& by) {
+                                   archive::Currency own, const events::Asker& by) {
     api::Services& services = context.services;
     if (const kafka::RestoreOrder* running = CO_TRY(find_running(context.watch.value(), command))) {
         co_return CommandResponse{.restore_id = running->id, .cut = cut_of(*running).summary()};
     }
-    CO_TRY(check_target(services, command));
-    bucket::StoreAccess& store = *CO_TRY(context.broker.store());
-    const archive::Backup backup =
-        CO_TRY(co_await archive::select_backup(store, services.cluster_id, command));
-    archive::Selection selection = CO_TRY(co_await archive::select_cut(
-        backup, command, backup.cluster_id() == services.cluster_id ? own_whole_at_ms : -1));
-    kafka::RestoreOrder order = order_for(services, command, selection);
-    order.source = backup.cluster_id();
-    const kafka::CutHeader header =
-        CO_TRY(co_await check_readable(context.broker, backup, selection.cut, is_whole(order)));
-    const archive::RestoreNote numbers =
-        CO_TRY(co_await next_numbers(backup, selection.cuts.back(), header));
-    order.epoch_floor = numbers.epoch_floor;
-    order.first_producer_id = is_whole(order) ? numbers.first_producer_id : 0;
+    kafka::RestoreOrder order = CO_TRY(co_await draft_order(context, command, own));
+    const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
     CO_TRY(co_await context.broker.raise_level(kafka::Feature::backup, 1));
-    if (is_whole(order)) {
-        CO_TRY(co_await backup.store().put(numbers.key(), {}));
-    }
     const archive::Pin pin = pin_of(order, services.cluster_id, false);
-    CO_TRY(co_await backup.pin(pin));
+    if (!order.terms.is_read_only) {
+        CO_TRY(co_await announce_order(backup, pin, order));
+    }
     const Status stored =
         co_await context.watch.change(context.znodes, [&](auto& record) -> Status {
             TRY(check_target(services, command));
             return add_order(record, order);
         });
-    if (!stored && stored.error().code == Errc::invalid_argument) {
+    if (!stored && stored.error().code == Errc::invalid_argument && !order.terms.is_read_only) {
         CO_TRY(co_await backup.unpin(pin));
     }
     if (server::was_lost(server::zk_code_of(stored))) {
@@ -261,9 +296,61 @@ Job<CommandResponse> order_restore(ControlContext& context, archive::Command com
     }
     CO_TRY(stored);
     services.events.emit(restore_event(order, by));
-    co_return CommandResponse{.restore_id = order.id,
-                              .cut = selection.cut.summary(),
-                              .notes = std::move(selection.notes)};
+    co_return CommandResponse{
+        .restore_id = order.id, .cut = cut_of(order).summary(), .notes = order.report};
+}
+
+Job<CommandResponse> preview_restore(ControlContext& context, archive::Command command,
+                                     archive::Currency own,
+                                     std::shared_ptr<archive::Progress> progress) {
+    CO_TRY(find_running(context.watch.value(), command));
+    kafka::RestoreOrder order = CO_TRY(co_await draft_order(context, command, own));
+    // The id decides where the replicas go.
+    kafka::BackupRecord record = context.watch.value();
+    CO_TRY(add_order(record, order));
+    const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
+    RestoreSurvey survey(context, backup, order);
+    RestorePlan plan = CO_TRY(co_await survey.plan(std::move(progress)));
+    co_return CommandResponse{.cut = cut_of(order).summary(),
+                              .notes = std::move(plan.sentences),
+                              .faults = std::move(plan.obstacles)};
+}
+
+// Once a topic is open, clients may have written to it.
+Job<CommandResponse> cancel_restore(ControlContext& context, archive::Command command,
+                                    const events::Asker& by) {
+    kafka::RestoreOrder cancelled;
+    CO_TRY(co_await context.watch.change(context.znodes, [&](kafka::BackupRecord& record) -> Status {
+        const auto found = std::ranges::find_if(record.restores, [&](const auto& order) {
+            return is_running(order) && order.new_name == command.new_name;
+        });
+        if (found == record.restores.end()) {
+            return refuse_restore(
+                command.new_name.empty()
+                    ? "no restore of the whole cluster is running; for that of a topic, give its new name to --as"
+                    : fmt::format("no topic is being restored as {:.249}", command.new_name));
+        }
+        if (state_of(*found) == RestoreState::opening) {
+            return refuse_restore(
+                "the restore has copied all records, and clients may use its topics already");
+        }
+        if (state_of(*found) != RestoreState::cancelling) {
+            abandon(*found, "it was cancelled");
+        }
+        cancelled = *found;
+        return {};
+    }));
+    context.services.events.emit(restore_event(cancelled, by));
+    co_return CommandResponse{.restore_id = cancelled.id, .cut = cut_of(cancelled).summary()};
+}
+
+Job<CommandResponse> attest_currency(ControlContext& context, archive::Currency own) {
+    if (own.cut.number >= 0 && own.until_ms > own.cut.time_ms) {
+        const archive::Backup backup =
+            CO_TRY(context.broker.backup_of(context.services.cluster_id));
+        CO_TRY(co_await archive::write_currency(backup, own));
+    }
+    co_return CommandResponse();
 }
 
 Job<CommandResponse> confirm_restore(ControlContext& context, const events::Asker& by) {
@@ -278,22 +365,32 @@ Job<CommandResponse> confirm_restore(ControlContext& context, const events::Aske
         co_return CommandResponse{.restore_id = order.id,
                                   .notes = {"The restore was confirmed before."}};
     }
-    const archive::Backup source = CO_TRY(context.broker.backup_of(order.source));
-    (void)co_await source.unpin(pin_of(order, context.services.cluster_id, false));
+    std::vector<std::string> notes{
+        "Retention, compaction, the expiry of offsets and the links go on."};
+    if (const auto source = source_backup(context.broker, order.source);
+        source && !order.terms.is_read_only) {
+        const archive::RestoreNote numbers{order.epoch_floor, order.first_producer_id};
+        if (const Status noted = co_await source->store().put(numbers.key(), {}); !noted) {
+            notes.push_back(
+                "A later restore from the same backup will take this one for a drill: " +
+                noted.error().message + ".");
+        }
+        (void)co_await source->unpin(pin_of(order, context.services.cluster_id, false));
+    }
     for (const std::string& name : order.paused_links) {
         CO_TRY(co_await resume_link(context.services, name, by));
     }
     CO_TRY(co_await change_settings(
         context.znodes, std::string(controller::paths::kAllBrokersEntity),
         [](controller::ConfigMap& config) { config.erase(std::string(kRetentionHold)); }));
-    CO_TRY(co_await context.watch.change_order(
-        context.znodes, order.id,
-        [](kafka::RestoreOrder& own) { own.state = name_of(RestoreState::done); }));
+    CO_TRY(
+        co_await context.watch.change_order(context.znodes, order.id, [](kafka::RestoreOrder& own) {
+            own.state = name_of(RestoreState::done);
+            own.terms = {};
+        }));
     order.state = name_of(RestoreState::done);
     context.services.events.emit(restore_event(order, by));
-    co_return CommandResponse{
-        .restore_id = order.id,
-        .notes = {"Retention, compaction, the expiry of offsets and the links go on."}};
+    co_return CommandResponse{.restore_id = order.id, .notes = std::move(notes)};
 }
 
 }  // namespace millrace::broker::backup

@@ -7,7 +7,10 @@
 
 #include "broker/link/partition/mirror_record.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/collections.h"
+#include "lib/base/java_values.h"
 #include "lib/kafka/features.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -81,10 +84,38 @@ void report_shortfalls(const kafka::RestoreOrder& order, const RestoredTopics& t
     }
 }
 
-void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
-                    std::vector<std::string>& report) {
-    if (facts.purged_count > 0) {
-        report.push_back(fmt::format("It lacks {} that a purge has erased.",
+void report_differences(const kafka::RestoreOrder& order, const RestoreFacts& facts,
+                        std::vector<std::string>& report) {
+    NameList excluded;
+    for (const std::string& name : order.terms.excluded) {
+        excluded.add(name);
+    }
+    if (excluded.count > 0) {
+        report.push_back(fmt::format("These topics are left out: {}.", excluded.to_string()));
+    }
+    if (order.terms.skips_secrets) {
+        report.emplace_back(
+            "Users, ACLs, quotas, tokens, links, and the dynamic settings of groups and brokers are left out.");
+    }
+    if (order.terms.is_read_only) {
+        report.emplace_back(
+            "The backup is only read. Nothing pins the cut, so the restore fails if it leaves the window meanwhile.");
+    }
+    for (const ChangedDefault& changed : facts.defaults) {
+        report.push_back(
+            fmt::format("The original's brokers had {}={:.200}, and these have {:.200}.{}",
+                        changed.name, changed.was, changed.is,
+                        changed.deletes_more() && order.topic.empty()
+                            ? " The topics that relied on it get the original's value as their own."
+                            : ""));
+    }
+    if (!facts.locked_links.empty()) {
+        report.push_back(fmt::format(
+            "These links cannot log in until the brokers have the original's password.encoder.secret, or the links are updated: {}.",
+            fmt::join(facts.locked_links, ", ")));
+    }
+    if (facts.purged_count > 0 && order.topic.empty()) {
+        report.push_back(fmt::format("The cut lacks {} that a purge has erased.",
                                      archive::counted(facts.purged_count, "topic")));
     }
     if (facts.lacks_authorizer) {
@@ -92,6 +123,10 @@ void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
             "The ACLs are restored, but nothing enforces them: the brokers have no "
             "authorizer.class.name.");
     }
+}
+
+void report_cluster(const kafka::RestoreOrder& order, const RestoreFacts& facts,
+                    std::vector<std::string>& report) {
     if (!order.origins.empty()) {
         report.push_back(
             fmt::format("Tiered segments are read where they were written, below the cluster "
@@ -122,11 +157,46 @@ bool is_mirror(const archive::Topic& topic) {
     return !record || record->role() != log::MirrorRole::none;
 }
 
-RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive::Cut& cut) {
-    RestoredTopics topics = cut.topics;
-    if (!order.source_topic_id.is_zero()) {
-        std::erase_if(topics,
-                      [&](const auto& topic) { return topic.first != order.source_topic_id; });
+bool ChangedDefault::deletes_more() const {
+    if (name != "log.retention.ms" && name != "log.retention.bytes") {
+        return name == "log.cleanup.policy";
+    }
+    const std::int64_t before = java::parse_int64(was).value_or(0);
+    const std::int64_t after = java::parse_int64(is).value_or(-1);
+    return after >= 0 && (before < 0 || before > after);
+}
+
+std::vector<ChangedDefault> changed_defaults(const std::vector<kafka::CutSetting>& were,
+                                             const std::vector<kafka::CutSetting>& are) {
+    std::vector<ChangedDefault> changed;
+    for (const kafka::CutSetting& is : are) {
+        const kafka::CutSetting* was = find_by(were, is.name, &kafka::CutSetting::name);
+        if (was != nullptr && was->value != is.value) {
+            changed.push_back({std::string(as_text(is.name)), std::string(as_text(was->value)),
+                               std::string(as_text(is.value))});
+        }
+    }
+    return changed;
+}
+
+RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive::Cut& cut,
+                                 const std::vector<ChangedDefault>& defaults) {
+    RestoredTopics topics;
+    for (const auto& [id, stored] : cut.topics) {
+        if ((!order.source_topic_id.is_zero() && id != order.source_topic_id) ||
+            std::ranges::count(order.terms.excluded, stored->name) > 0) {
+            continue;
+        }
+        archive::Topic topic = *stored;
+        for (const ChangedDefault& changed : defaults) {
+            const std::string name = changed.name.substr(changed.name.find('.') + 1);
+            if (changed.deletes_more() && !topic.setting(name) &&
+                !kafka::is_internal_topic(topic.name)) {
+                topic.settings.push_back(
+                    {to_bytes(name), to_bytes(changed.was.starts_with('-') ? "-1" : changed.was)});
+            }
+        }
+        topics[id] = std::make_shared<const archive::Topic>(std::move(topic));
     }
     return topics;
 }
@@ -173,7 +243,38 @@ kafka::CopyOrders copy_orders(const kafka::RestoreOrder& order, const RestoredTo
         restore.topics.push_back({order.new_name.empty() ? id : order.new_topic_id, id,
                                   std::move(commits[topic->name])});
     }
-    return {{std::move(restore)}};
+    return {{std::move(restore)}, order.terms.lost};
+}
+
+std::string lost_text(const archive::Cut& cut, const kafka::LostRange& range) {
+    return fmt::format("offsets {} to {} of {}-{}", range.from, range.to - 1,
+                       cut.topics.at(range.topic_id)->name, range.index);
+}
+
+std::vector<std::string> plan_sentences(const kafka::RestoreOrder& order, const archive::Cut& cut,
+                                        const RestoredTopics& topics, const RestoreFacts& facts) {
+    NameList names;
+    for (const auto& [id, topic] : topics) {
+        names.add(topic->name);
+    }
+    const std::string& cluster = cut.header.cluster_name;
+    std::vector plan{fmt::format("The plan takes {} from {} of the cluster {}{}{}.",
+                                 archive::counted(topics.size(), "topic"), cut.name.describe(),
+                                 order.source,
+                                 cluster.empty() ? "" : fmt::format(" ({:.200})", cluster),
+                                 topics.empty() ? "" : ": " + names.to_string())};
+    if (cut.header.is_unconfirmed) {
+        plan.push_back(fmt::format(
+            "That cluster may be a drill: it was restored from {:.200}, and not confirmed.",
+            cut.header.origin));
+    }
+    if (cut.header.defaults.empty() && order.topic.empty()) {
+        plan.emplace_back(
+            "The cut does not have the defaults of the original's brokers. Compare log.retention.ms, log.retention.bytes and log.cleanup.policy before you confirm.");
+    }
+    report_shortfalls(order, topics, plan);
+    report_differences(order, facts, plan);
+    return plan;
 }
 
 std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
@@ -193,7 +294,7 @@ std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
                           archive::counted(topics.size(), "topic"),
                           archive::counted(partitions, "partition"))
             : fmt::format("The topic {} is as {} was {}.", order.new_name, order.topic, instant)};
-    report_shortfalls(order, topics, report);
+    report.insert(report.end(), order.report.begin(), order.report.end());
     report_transactions(order, transactions, report);
     if (order.topic.empty()) {
         report_cluster(order, facts, report);
@@ -201,8 +302,11 @@ std::vector<std::string> restore_report(const kafka::RestoreOrder& order,
     }
     const archive::Topic& topic = *topics.begin()->second;
     report.push_back(fmt::format(
-        "No group has offsets in it. It has retention.ms=-1 and retention.bytes=-1, so it keeps its "
+        "{}. It has retention.ms=-1 and retention.bytes=-1, so it keeps its "
         "records until you change those. The original had retention.ms={} and retention.bytes={}.",
+        order.terms.brings_offsets
+            ? "It has the offsets of " + archive::counted(facts.group_count, "group")
+            : "No group has offsets in it, since that needs --with-offsets",
         topic.setting("retention.ms").value_or("(default)"),
         topic.setting("retention.bytes").value_or("(default)")));
     return report;

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "broker/backup/format/image_reader.h"
+#include "broker/backup/restore/offset_import.h"
 #include "broker/backup/restore/restore_orders.h"
 #include "broker/metadata/history.h"
 #include "broker/metadata/topic_writes.h"
@@ -20,17 +20,19 @@ constexpr Duration kRestoreRetry = 1s;
 constexpr Duration kFloorWait = 100ms;
 constexpr std::size_t kTopicsWrittenAtOnce = 32;
 constexpr std::size_t kPartitionsReadAtOnce = 8;
-constexpr std::size_t kFaultsShown = 3;
+constexpr Duration kStallCheckEvery = 3s;
 
-bool is_tiered_here(const api::Services& services, const archive::Topic& topic) {
-    controller::ConfigMap own;
-    for (const kafka::CutSetting& setting : topic.settings) {
-        own.emplace(as_text(setting.name), as_text(setting.value));
+// For reads of the backup, where no retry mends damage. The code already_exists ends a restore.
+template <class T>
+Result<T> ending_on_damage(Result<T> result) {
+    if (!result && archive::is_damage(result.error())) {
+        return fail(
+            Errc::already_exists,
+            fmt::format(
+                "the backup is damaged: {}. --skip-damaged restores all but the lost offsets",
+                result.error().message));
     }
-    return !kafka::is_internal_topic(topic.name) &&
-           settings::with_own(services.config.values().topics,
-                              settings::read_stored_topic_values(own).readable)
-               .log.is_tiered();
+    return result;
 }
 
 }  // namespace
@@ -40,8 +42,15 @@ RestoreRun::RestoreRun(ControlContext& context, archive::Backup backup, kafka::R
     x_job.start(run(), [](const Status& /*always_ok*/) {});
 }
 
+bool RestoreRun::has_ended() const {
+    const kafka::RestoreOrder* stored = x_context.watch.find(x_order.id);
+    return x_job.size() == 0 ||
+           (stored != nullptr && state_of(*stored) == RestoreState::cancelling &&
+            stored->state != x_order.state);
+}
+
 void RestoreRun::describe(kafka::DescribeBackupResponse::Restore& out) const {
-    out.problem = x_problem;
+    out.problem = x_problem.empty() ? x_order.problem : x_problem;
     out.done_bytes = x_progress->done_bytes;
     out.total_bytes = x_progress->total_bytes;
     const Instant now = x_context.broker.loop().now();
@@ -55,7 +64,7 @@ void RestoreRun::describe(kafka::DescribeBackupResponse::Restore& out) const {
     }
 }
 
-// A topic that belongs to somebody else ends the restore. Time or an administrator mends all else.
+// Damage, or a topic of somebody else, ends the restore. Time or an administrator mends all else.
 Job<> RestoreRun::run() {
     while (is_running(x_order)) {
         Status status = co_await step();
@@ -76,7 +85,9 @@ Job<> RestoreRun::step() {
     if (state_of(x_order) == RestoreState::checking) {
         co_return co_await check();
     }
-    CO_TRY(co_await load());
+    if (state_of(x_order) == RestoreState::cancelling) {
+        co_return co_await undo();
+    }
     if (state_of(x_order) == RestoreState::copying) {
         co_return co_await copy();
     }
@@ -86,8 +97,21 @@ Job<> RestoreRun::step() {
 Job<> RestoreRun::update(std::function<void(kafka::RestoreOrder&)> edit) {
     kafka::RestoreOrder next = x_order;
     edit(next);
+    if (state_of(next) == RestoreState::done || state_of(next) == RestoreState::failed) {
+        next.terms = {};
+    }
+    bool is_cancelled = false;
     CO_TRY(co_await x_context.watch.change_order(
-        x_context.znodes, next.id, [&](kafka::RestoreOrder& stored) { stored = next; }));
+        x_context.znodes, next.id, [&](kafka::RestoreOrder& stored) {
+            is_cancelled =
+                state_of(stored) == RestoreState::cancelling && stored.state != x_order.state;
+            if (!is_cancelled) {
+                stored = next;
+            }
+        }));
+    if (is_cancelled) {
+        co_return fail(Errc::conflict, "it is being cancelled");
+    }
     if (next.state != x_order.state) {
         x_context.services.events.emit(restore_event(next));
         *x_progress = {};
@@ -97,88 +121,43 @@ Job<> RestoreRun::update(std::function<void(kafka::RestoreOrder&)> edit) {
     co_return {};
 }
 
+Job<> RestoreRun::release_pin() {
+    if (x_order.terms.is_read_only) {
+        co_return {};
+    }
+    // A pin that these credentials may not remove must not keep the restore running.
+    const Status released =
+        co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false));
+    co_return !released && released.error().is_denied ? Status() : released;
+}
+
 Job<> RestoreRun::give_up(std::string why) {
-    CO_TRY(co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false)));
+    if (state_of(x_order) == RestoreState::copying) {
+        co_return co_await update([&](kafka::RestoreOrder& order) { abandon(order, why); });
+    }
+    CO_TRY(co_await release_pin());
     co_return co_await update([&](kafka::RestoreOrder& order) {
         order.state = name_of(RestoreState::failed);
         order.problem = why;
     });
 }
 
-bool RestoreRun::adopts(const archive::Topic& topic) const {
-    return x_order.adopts_tiered && is_tiered_here(x_context.services, topic);
-}
-
 Job<> RestoreRun::check() {
-    archive::CutCheck checks(x_backup,
-                             x_order.is_quick ? archive::Depth::sizes : archive::Depth::pieces,
-                             x_order.source_topic_id, x_progress);
-    checks.set_adoption([this](const archive::Topic& topic) { return adopts(topic); });
-    archive::Findings findings = CO_TRY(co_await checks.check(cut_of(x_order)));
-    if (findings.count == 0) {
-        const std::string shortage = CO_TRY(co_await find_shortage());
-        if (!shortage.empty()) {
-            co_return co_await give_up(shortage);
-        }
-        co_return co_await update(
-            [](auto& order) { order.state = name_of(RestoreState::copying); });
+    const RestorePlan plan = CO_TRY(co_await x_survey.plan(x_progress));
+    if (!plan.obstacles.empty()) {
+        CO_TRY(co_await release_pin());
     }
-    const std::string advice = CO_TRY(co_await checks.advice());
-    findings.faults.resize(std::min(findings.faults.size(), kFaultsShown));
-    co_return co_await give_up(fmt::format("{} has {}, and nothing was changed: {}. {}",
-                                           cut_of(x_order).describe(),
-                                           archive::counted(findings.count, "damaged object"),
-                                           fmt::join(findings.faults, "; "), advice));
-}
-
-// Tiered topics and unknown disks count as fitting. The copies pause when room runs out.
-Job<std::string> RestoreRun::find_shortage() {
-    CO_TRY(co_await load());
-    TieredBytes tiered;
-    if (!x_order.adopts_tiered) {
-        tiered = CO_TRY(co_await place_all_tiered());
+    CO_TRY(co_await update([&](kafka::RestoreOrder& order) {
+        order.state =
+            name_of(plan.obstacles.empty() ? RestoreState::copying : RestoreState::failed);
+        order.problem = fmt::format("{}", fmt::join(plan.obstacles, ". Besides, "));
+        order.report = plan.sentences;
+        order.terms.lost = plan.lost;
+    }));
+    for (const kafka::LostRange& range : x_order.terms.lost) {
+        log_warning("backup", "restore {} skips {}, which are damaged in the backup", x_order.id,
+                    lost_text(x_survey.cut(), range));
     }
-    std::map<std::int32_t, std::uint64_t> needs;
-    auto source = x_topics.begin();
-    for (const controller::TopicPlan& plan : plans()) {
-        const auto& [id, topic] = *source++;
-        if (topic->name == kafka::kTransactionTopic || is_tiered_here(x_context.services, *topic)) {
-            continue;
-        }
-        for (const auto& [index, partition] : plan.record.partitions) {
-            const archive::Image& image = *topic->partitions.begin()[index];
-            for (const std::int32_t broker : partition.replicas) {
-                needs[broker] +=
-                    archive::piece_bytes(image, image.start_offset) + tiered[{id, index}];
-            }
-        }
-    }
-    for (const auto& [broker, bytes] : needs) {
-        const auto room = co_await x_context.room_of(broker);
-        if (room && std::cmp_greater(bytes, *room)) {
-            co_return fmt::format(
-                "the restore needs {} bytes of disk space on broker {}, which has room for {}, and nothing was changed; free some space or enlarge the volume",
-                bytes, broker, *room);
-        }
-    }
-    co_return std::string();
-}
-
-Job<> RestoreRun::load() {
-    if (x_cut) {
-        co_return {};
-    }
-    archive::Cut cut = CO_TRY(co_await x_backup.load(cut_of(x_order)));
-    const auto purged = CO_TRY(co_await x_backup.list_purged());
-    x_purged_count =
-        std::erase_if(cut.topics, [&](const auto& topic) { return purged.contains(topic.first); });
-    x_topics = topics_to_restore(x_order, cut);
-    if (is_whole(x_order)) {
-        x_nodes = CO_TRY(co_await open_metadata(x_context.broker, x_backup, cut.metadata()));
-    } else if (x_topics.empty()) {
-        co_return fail(Errc::already_exists, "the topic has been purged");
-    }
-    x_cut = std::move(cut);
     co_return {};
 }
 
@@ -213,37 +192,29 @@ Job<> RestoreRun::prepare_cluster() {
         x_context.znodes, std::string(controller::paths::kAllBrokersEntity),
         [](controller::ConfigMap& config) { config[std::string(kRetentionHold)] = "true"; }));
     CO_TRY(co_await raise_numbers());
-    for (const auto& [name, level] : x_cut->header.levels) {
+    for (const auto& [name, level] : x_survey.cut().header.levels) {
         const auto feature = kafka::feature_named(name);
-        if (feature && (feature != kafka::Feature::tier || x_order.adopts_tiered)) {
+        if (feature && (feature != kafka::Feature::tier ||
+                        x_context.services.config.values().topics.log.has_bucket)) {
             CO_TRY(co_await x_context.broker.raise_level(*feature, level));
         }
     }
-    co_return co_await import_metadata(x_context.znodes, x_nodes);
+    co_return co_await import_metadata(x_context.znodes, x_survey.nodes());
 }
 
 // The manifest must be there before the partition has a leader.
-Job<> RestoreRun::place_tiered(archive::PartitionId id, const archive::Topic& topic,
-                               TieredBytes& bytes) {
-    const archive::Image& image = *topic.partitions.begin()[id.index];
-    const auto part = CO_TRY(co_await archive::TieredPart::read(x_backup, id, image.tier));
-    const auto manifest = adopts(topic) ? part.adopt(image, x_order.epoch_floor) : std::nullopt;
-    for (const bucket::RemoteSegment& segment :
-         part.segments(manifest ? manifest->current.end() : image.start_offset,
-                       std::min(image.tier.end_offset, image.end_offset))) {
-        bytes[id] += segment.bytes;
-    }
-    if (!manifest || x_order.has_topics) {
+Job<> RestoreRun::adopt(archive::PartitionId id, const bucket::Manifest& manifest) {
+    if (x_order.has_topics) {
         co_return {};
     }
-    for (const bucket::Origin& origin : manifest->origins) {
+    for (const bucket::Origin& origin : manifest.origins) {
         if (std::ranges::count(x_order.origins, origin.cluster_id) == 0) {
             x_order.origins.push_back(origin.cluster_id);
         }
     }
     co_return co_await x_backup.store().put(
-        archive::manifest_key(x_context.services.cluster_id, id, manifest->stamp),
-        SharedBytes(bucket::encode_manifest(*manifest)));
+        archive::manifest_key(x_context.services.cluster_id, id, manifest.stamp),
+        SharedBytes(bucket::encode_manifest(manifest)));
 }
 
 // The pins that the source has in its own origins go when it does, so this cluster takes the same.
@@ -263,22 +234,6 @@ Job<> RestoreRun::pin_origins() {
         }
     }
     co_return {};
-}
-
-Job<TieredBytes> RestoreRun::place_all_tiered() {
-    std::vector<archive::PartitionId> tiered;
-    for (const auto& [id, topic] : x_topics) {
-        for (std::int32_t index = 0; index < std::ssize(topic->partitions); ++index) {
-            if (topic->partitions.begin()[index]->tier.end_offset > 0) {
-                tiered.push_back({id, index});
-            }
-        }
-    }
-    TieredBytes bytes;
-    CO_TRY(co_await jobs::in_parallel(tiered.size(), kPartitionsReadAtOnce, [&](std::size_t i) {
-        return place_tiered(tiered[i], *x_topics.at(tiered[i].topic_id), bytes);
-    }));
-    co_return bytes;
 }
 
 Job<> RestoreRun::create_topic(const controller::TopicPlan& plan) {
@@ -302,23 +257,14 @@ Job<> RestoreRun::create_topic(const controller::TopicPlan& plan) {
         plan, has_config ? controller::ConfigNode::present : controller::ConfigNode::absent));
 }
 
-std::vector<controller::TopicPlan> RestoreRun::plans() const {
-    const auto& live = x_context.services.metadata.all_brokers();
-    kafka::BrokerRacks brokers;
-    for (const std::int32_t id : x_order.brokers) {
-        brokers[id] = live.contains(id) ? live.at(id).rack.value_or("") : "";
-    }
-    return plan_topics(x_order, x_topics, brokers);
-}
-
 Job<> RestoreRun::create_topics() {
-    const auto plans = this->plans();
+    const auto plans = x_survey.placements();
     CO_TRY(co_await jobs::in_parallel(plans.size(), kTopicsWrittenAtOnce,
                                       [&](std::size_t i) { return create_topic(plans[i]); }));
     co_return co_await update([](kafka::RestoreOrder& order) { order.has_topics = true; });
 }
 
-// Deleting the new topic is the way to cancel the restore of one topic.
+// Deleting the new topic also cancels the restore of one topic.
 Job<> RestoreRun::check_topic_exists() {
     if (is_whole(x_order) ||
         x_context.services.metadata.topic_name(x_order.new_topic_id) != nullptr) {
@@ -336,24 +282,18 @@ Job<> RestoreRun::check_topic_exists() {
 // Each transactional id has all its records in one partition.
 Job<> RestoreRun::replay_transactions(archive::PartitionId id, OpenTransactions& into) {
     const Shared<archive::Image>& image =
-        x_cut->topics.at(id.topic_id)->partitions.begin()[id.index];
-    archive::ImageReader reader(x_backup, id, image, image->start_offset);
+        x_survey.cut().topics.at(id.topic_id)->partitions.begin()[id.index];
+    IntactReader reader(x_backup, id, image, x_order.terms.lost, 0);
     const auto own = std::make_shared<OpenTransactions>();
-    for (;;) {
-        const SharedBytes batches = CO_TRY(co_await reader.next());
-        if (batches.empty()) {
-            into.add(*own);
-            co_return {};
-        }
-        auto replayed =
-            x_backup.store().compute<void>([own, batches] { return own->replay(batches.view()); });
-        CO_TRY(with_context(kafka::kTransactionTopic, co_await replayed));
-    }
+    const Status replayed = co_await reader.replay(std::bind_front(&OpenTransactions::replay, own));
+    CO_TRY(with_context(kafka::kTransactionTopic, replayed));
+    into.add(*own);
+    co_return {};
 }
 
 Job<OpenTransactions> RestoreRun::read_transactions() {
     OpenTransactions all;
-    for (const auto& topic : x_cut->topics) {
+    for (const auto& topic : x_survey.cut().topics) {
         if (topic.second->name == kafka::kTransactionTopic) {
             CO_TRY(co_await jobs::in_parallel(
                 topic.second->partitions.size(), kPartitionsReadAtOnce, [&](std::size_t i) {
@@ -364,33 +304,73 @@ Job<OpenTransactions> RestoreRun::read_transactions() {
     co_return all;
 }
 
+// The controller reads what a broker is stuck at, since that one may only have a wrong bucket.
+Job<> RestoreRun::check_stall(CopyWatch& copies) {
+    CO_TRY(co_await check_topic_exists());
+    const auto stall = copies.take_stall();
+    if (!stall || x_context.broker.loop().now() - x_stall_checked_at < kStallCheckEvery) {
+        co_return {};
+    }
+    Status read;
+    if (const auto* topic = find_value(x_survey.topics(), stall->id.topic_id)) {
+        IntactReader reader(x_backup, stall->id, (*topic)->partitions.begin()[stall->id.index],
+                            x_order.terms.lost, stall->offset);
+        const auto batches = co_await reader.next();
+        read = batches ? Status() : fail(batches.error());
+    } else {
+        const auto cut = co_await x_backup.load(cut_of(x_order), archive::no_topic);
+        read = cut ? Status() : fail(cut.error());
+    }
+    x_stall_checked_at = x_context.broker.loop().now();
+    co_return read || !archive::is_damage(read.error()) ? Status() : ending_on_damage(read);
+}
+
+// The offsets come before the topic opens, so that no consumer begins without them.
+Job<std::size_t> RestoreRun::bring_offsets(const OpenTransactions& transactions) {
+    OffsetImport offsets(x_context);
+    const std::size_t count = CO_TRY(
+        ending_on_damage(co_await offsets.read(x_backup, x_order, x_survey.cut(), transactions)));
+    for (Status status = co_await offsets.commit(); !status; status = co_await offsets.commit()) {
+        x_problem = status.error().message;
+        CO_TRY(co_await check_topic_exists());
+        CO_TRY(co_await jobs::after(x_context.broker.loop(), kRestoreRetry));
+    }
+    co_return count;
+}
+
 Job<> RestoreRun::copy() {
+    CO_TRY(ending_on_damage(co_await x_survey.load()));
     if (!x_order.has_topics && is_whole(x_order)) {
         CO_TRY(co_await prepare_cluster());
     }
-    const OpenTransactions transactions = CO_TRY(co_await read_transactions());
-    const TieredBytes tiered = CO_TRY(co_await place_all_tiered());
+    const OpenTransactions transactions = CO_TRY(ending_on_damage(co_await read_transactions()));
+    const TieredBytes tiered = CO_TRY(ending_on_damage(co_await x_survey.read_tiered(
+        x_order.terms.lost, std::bind_front(&RestoreRun::adopt, this))));
     if (!x_order.has_topics) {
         CO_TRY(co_await pin_origins());
         CO_TRY(co_await create_topics());
     }
-    CopyWatch copies(x_context, x_topics, tiered, copy_orders(x_order, x_topics, transactions),
-                     *x_progress, x_problem);
-    CO_TRY(co_await copies.run([this] { return check_topic_exists(); }));
-    const RestoreFacts facts{running_links(x_nodes), x_purged_count,
-                             has_acls(x_nodes) && x_context.services.authorization == nullptr};
+    CopyWatch copies(x_context, x_survey.topics(), tiered,
+                     copy_orders(x_order, x_survey.topics(), transactions), *x_progress, x_problem);
+    CO_TRY(co_await copies.run([&] { return check_stall(copies); }));
+    RestoreFacts facts = x_survey.facts();
+    if (x_order.terms.brings_offsets) {
+        facts.group_count = CO_TRY(co_await bring_offsets(transactions));
+    }
     co_return co_await update([&](kafka::RestoreOrder& order) {
         order.state = name_of(RestoreState::opening);
         order.paused_links = facts.paused_links;
-        order.report = restore_report(order, x_cut->name, x_topics, transactions, facts);
+        order.report =
+            restore_report(order, x_survey.cut().name, x_survey.topics(), transactions, facts);
     });
 }
 
 Job<> RestoreRun::open() {
+    CO_TRY(co_await x_survey.load());
     CO_TRY(co_await check_topic_exists());
-    auto next = x_topics.begin();
+    auto next = x_survey.topics().begin();
     CO_TRY(co_await jobs::in_parallel(
-        x_topics.size(), kTopicsWrittenAtOnce, [&](std::size_t /*number*/) {
+        x_survey.topics().size(), kTopicsWrittenAtOnce, [&](std::size_t /*number*/) {
             const archive::Topic& topic = *(next++)->second;
             const auto mirror =
                 is_whole(x_order) ? topic.setting(settings::kMirrorSetting) : std::nullopt;
@@ -403,13 +383,95 @@ Job<> RestoreRun::open() {
                     }
                 });
         }));
-    CO_TRY(co_await import_links(x_context.znodes, x_nodes));
+    CO_TRY(co_await import_links(x_context.znodes, x_survey.nodes()));
+    const bool has_pin = !x_order.terms.is_read_only;
     CO_TRY(co_await update([this](kafka::RestoreOrder& order) {
         order.state = name_of(is_whole(order) ? RestoreState::unconfirmed : RestoreState::done);
         order.opened_ms = x_context.broker.now_ms();
     }));
     // If this fails, the confirmation or the collector removes the pin.
-    co_return co_await x_backup.unpin(pin_of(x_order, x_context.services.cluster_id, false));
+    if (has_pin) {
+        CO_TRY(co_await release_pin());
+    }
+    co_return {};
+}
+
+// It needs no cut, since that may be unreadable. No client has had access to these topics.
+Job<std::vector<std::string>> RestoreRun::find_created_topics() {
+    namespace paths = controller::paths;
+    CO_TRY(co_await x_context.znodes.sync());
+    const auto names = CO_TRY(co_await x_context.znodes.children(std::string(paths::kTopics)));
+    std::vector<std::string> created;
+    for (const std::string& name : names) {
+        if (!is_whole(x_order) && name != x_order.new_name) {
+            continue;
+        }
+        const Znodes::Node node =
+            CO_TRY(co_await x_context.znodes.get(paths::config(paths::topic_entity(name))));
+        const auto config = controller::decode_config(data_of(node));
+        if (config && value_or(*config, std::string(settings::kRestoreSetting), "") ==
+                          std::to_string(x_order.epoch_floor)) {
+            created.push_back(name);
+        }
+    }
+    co_return created;
+}
+
+// The request fails if the topic has gone, so that it cannot hit a later one with that name.
+Job<> RestoreRun::delete_topics(std::vector<std::string> names) {
+    namespace paths = controller::paths;
+    for (const std::string& name : names) {
+        const std::string request = paths::delete_topic(name);
+        if (!CO_TRY(co_await x_context.znodes.get(request))) {
+            Znodes::Ops ops = server::put(request, std::nullopt, {});
+            ops.emplace_back(zk::CheckOp{paths::topic(name), zk::kAnyVersion});
+            CO_TRY(co_await x_context.znodes.write(std::move(ops)));
+        }
+    }
+    for (const std::string& name : names) {
+        x_problem = fmt::format("the topic {} is being deleted, which needs all its brokers", name);
+        while (CO_TRY(co_await x_context.znodes.get(paths::delete_topic(name)))) {
+            CO_TRY(co_await jobs::after(x_context.broker.loop(), kFloorWait));
+        }
+    }
+    co_return {};
+}
+
+// A bucket that is down does not keep the restore from ending.
+Job<> RestoreRun::undo() {
+    std::string problem = x_order.problem;
+    const auto names = CO_TRY(co_await find_created_topics());
+    if (x_context.services.config.values().delete_topics) {
+        CO_TRY(co_await delete_topics(names));
+    } else if (!names.empty()) {
+        problem += ". Its topics stay, closed to clients, because delete.topic.enable is false";
+    }
+    if (is_whole(x_order) && x_order.has_topics) {
+        CO_TRY(co_await change_settings(
+            x_context.znodes, std::string(controller::paths::kAllBrokersEntity),
+            [](controller::ConfigMap& config) { config.erase(std::string(kRetentionHold)); }));
+    }
+    x_problem = "its pins are being removed";
+    auto pinned = to_set<std::string>(x_order.origins);
+    if (!x_order.terms.is_read_only) {
+        pinned.insert(x_order.source);
+    }
+    const std::string owner = pin_of(x_order, x_context.services.cluster_id, false).owner;
+    for (const std::string& id : pinned) {
+        const archive::Backup backup(x_backup.store(), id);
+        const auto released =
+            co_await backup.unpin_all([&](const auto& pin) { return pin.owner == owner; });
+        if (!released) {
+            problem +=
+                fmt::format(". Remove its pin in the backup of {} with millrace backup unpin: {}",
+                            id, released.error().message);
+        }
+    }
+    co_return co_await update([&](kafka::RestoreOrder& order) {
+        order.state = name_of(RestoreState::failed);
+        order.problem = problem;
+        order.origins.clear();
+    });
 }
 
 }  // namespace millrace::broker::backup

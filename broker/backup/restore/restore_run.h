@@ -1,8 +1,7 @@
 // Carries one restore from state to state. A later controller goes on from the stored state.
 #pragma once
 
-#include "broker/backup/restore/copy_watch.h"
-#include "broker/backup/restore/metadata_import.h"
+#include "broker/backup/restore/restore_survey.h"
 
 namespace millrace::broker::backup {
 
@@ -11,7 +10,8 @@ class RestoreRun {
     // It begins at once.
     RestoreRun(ControlContext& context, archive::Backup backup, kafka::RestoreOrder order);
 
-    bool has_ended() const { return x_job.size() == 0; }
+    // It also ends when its order is cancelled. A new run then cleans up.
+    bool has_ended() const;
     // Adds the progress, and what the restore waits for.
     void describe(kafka::DescribeBackupResponse::Restore& out) const;
 
@@ -20,32 +20,30 @@ class RestoreRun {
     Job<> step();
     Job<> update(std::function<void(kafka::RestoreOrder&)> edit);
     Job<> give_up(std::string why);
-    bool adopts(const archive::Topic& topic) const;
+    Job<> release_pin();
     Job<> check();
-    // Returns why the restore does not fit on the brokers, or an empty text.
-    Job<std::string> find_shortage();
-    std::vector<controller::TopicPlan> plans() const;
-    Job<> load();
     Job<> prepare_cluster();
     Job<> raise_numbers();
-    Job<> place_tiered(archive::PartitionId id, const archive::Topic& topic, TieredBytes& bytes);
-    Job<TieredBytes> place_all_tiered();
+    Job<> adopt(archive::PartitionId id, const bucket::Manifest& manifest);
     Job<> pin_origins();
     Job<> create_topic(const controller::TopicPlan& plan);
     Job<> create_topics();
     Job<> check_topic_exists();
     Job<OpenTransactions> read_transactions();
     Job<> replay_transactions(archive::PartitionId id, OpenTransactions& into);
+    Job<> check_stall(CopyWatch& copies);
+    Job<std::size_t> bring_offsets(const OpenTransactions& transactions);
     Job<> copy();
     Job<> open();
+    Job<std::vector<std::string>> find_created_topics();
+    Job<> delete_topics(std::vector<std::string> names);
+    Job<> undo();
 
     ControlContext& x_context;
     archive::Backup x_backup;
     kafka::RestoreOrder x_order;
-    std::optional<archive::Cut> x_cut;
-    RestoredTopics x_topics;
-    std::size_t x_purged_count = 0;
-    MetadataNodes x_nodes;  // empty if one topic is restored
+    RestoreSurvey x_survey{x_context, x_backup, x_order};
+    Instant x_stall_checked_at = x_context.broker.loop().now();
     std::shared_ptr<archive::Progress> x_progress = std::make_shared<archive::Progress>();
     // The first figures of the present state, from which the rate is taken.
     mutable std::optional<std::pair<Instant, std::int64_t>> x_first_progress;

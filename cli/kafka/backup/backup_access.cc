@@ -1,6 +1,7 @@
 #include "cli/kafka/backup/backup_access.h"
 
 #include "broker/backup/format/commands.h"
+#include "broker/backup/format/purge.h"
 #include "cli/bucket/bucket_options.h"
 #include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/features.h"
@@ -72,6 +73,7 @@ Result<kafka::RunBackupCommandResponse> run_on_controller(AdminSession& session,
 }
 
 Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Configuration& bucket,
+                                                      broker::archive::Keyring* keys,
                                                       kafka::RunBackupCommandRequest request,
                                                       const BackupProgress& progress) {
     EventRunner runner;
@@ -83,7 +85,9 @@ Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Config
     std::optional<Result<kafka::RunBackupCommandResponse>> answer;
     jobs::Jobs jobs;
     jobs.start(
-        broker::archive::run_command(store, "", std::move(request), figures),
+        broker::archive::is_erasure(request)
+            ? broker::archive::run_erasure(store, runner.loop(), {}, request, figures)
+            : broker::archive::run_command(store, "", request, figures, keys),
         [&answer](Result<kafka::RunBackupCommandResponse> result) { answer = std::move(result); });
     const Instant began = runner.loop().now();
     while (!runner.run_until([&answer] { return answer.has_value(); }, kBucketLookPause)) {

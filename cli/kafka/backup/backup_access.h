@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "broker/backup/format/keyring.h"
 #include "cli/kafka/connection/admin_session.h"
 #include "lib/kafka/backup.h"
 #include "lib/object_store/configuration.h"
@@ -25,6 +26,7 @@ Result<kafka::RunBackupCommandResponse> run_on_controller(AdminSession& session,
                                                           kafka::RunBackupCommandRequest request,
                                                           const BackupProgress& progress);
 Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Configuration& bucket,
+                                                      broker::archive::Keyring* keys,
                                                       kafka::RunBackupCommandRequest request,
                                                       const BackupProgress& progress);
 

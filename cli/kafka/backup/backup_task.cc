@@ -32,17 +32,37 @@ constexpr std::array kOwnBackupOptions{
     Option{"topic", "name",
            "With restore, verify and purge: one topic, by its name or its id. Without --time or "
            "--cut, a restore takes the last cut that has it."},
-    Option{"as", "name", "With restore --topic: the name of the new topic."},
+    Option{"as", "name", "With restore --topic, and with cancel: the name of the new topic."},
     Option{"allow-partial", "", "Also take a cut that has missed some partitions."},
+    Option{
+        "dry-run", "",
+        "With restore: print the plan, change nothing, and exit with status 1 if the restore would be refused. With confirm: only show what retention would delete."},
+    Option{"exclude", "topic,...", "With the restore of a cluster: leave these topics out.", true},
+    Option{
+        "skip-damaged", "",
+        "With restore: leave out the records of damaged objects, and name their offsets. It reads all objects, even with --quick."},
+    Option{"with-offsets", "", "With restore --topic: also restore its consumer groups' offsets."},
+    Option{
+        "read-only", "",
+        "With restore: write no pin to the backup, and copy tiered segments. A bucket that denies writes has the same effect."},
+    Option{
+        "without-secret", "",
+        "With the restore of a cluster: leave out the users, ACLs, quotas, tokens, links and dynamic settings, which need millrace.backup.secret."},
     Option{"quick", "", "With verify and restore: check only the names and sizes of the objects."},
-    Option{"no-wait", "", "With restore: exit as soon as the controller has the order."},
+    Option{"no-wait", "", "With restore and cancel: exit as soon as the controller has the order."},
     Option{"wait", "", "With status: wait until the backup has all that was acknowledged so far."},
-    Option{"timeout", "seconds",
-           "With restore and status --wait: stop waiting after this time, and exit with status 1. "
-           "The brokers go on."},
+    Option{
+        "timeout", "seconds",
+        "With restore, cancel and status --wait: stop waiting after this time, and exit with status 1. "
+        "The brokers go on."},
     Option{"owner", "cluster-id", "With unpin: the owner of the pin, which list shows."},
-    Option{"force", "", "With purge and unpin: do not ask for confirmation."},
-    Option{"json", "", "With status, list and verify: print JSON, in which null means unknown."},
+    Option{
+        "cluster-is-gone", "",
+        "With purge and retire: the cluster of --from will never run again. This also erases topics that it had not deleted, and their tiered records."},
+    Option{"force", "", "With confirm, purge, retire and unpin: do not ask for confirmation."},
+    Option{
+        "json", "",
+        "With status, list, verify and restore --dry-run: print JSON, in which null means unknown."},
 };
 constexpr auto kBackupOptions = with_bucket_options(kOwnBackupOptions);
 constexpr Usage kBackupUsage{
@@ -50,16 +70,20 @@ constexpr Usage kBackupUsage{
     .summary =
         "Shows and checks the backup of a cluster, and restores the cluster or a topic from it.\n\n"
         "Actions:\n"
-        "  status   Show the age of the last whole cut. Exit with status 1 if the backup fails.\n"
+        "  status   Show what can be restored. Exit with status 1 if the backup fails.\n"
         "  list     Show the backups in the bucket, with their cuts, topics and pins.\n"
         "  verify   Read all objects of a cut. Exit with status 1 if one is damaged.\n"
         "  restore  Restore a cut into a cluster without topics, or one topic under a new name.\n"
+        "  cancel   End a running restore, and delete the topics that it has created.\n"
         "  confirm  Let retention, compaction and links go on after the restore of a cluster.\n"
-        "  resume   Go on with the backup after a clone of the cluster has written to it.\n"
+        "  resume   Go on with the backup after a conflict with a clone, or after a loss of records.\n"
+        "  seal     Make the brokers refuse writes for ten minutes, and take a last cut.\n"
+        "  unseal   Let them accept writes again.\n"
         "  purge    Erase a deleted topic from all cuts.\n"
+        "  retire   Erase the whole backup of a cluster.\n"
         "  unpin    Release what the backup keeps for a restored cluster that no longer exists.\n\n"
-        "Without a cluster, list, verify, purge and unpin take --config or --url in place of\n"
-        "--bootstrap-server.",
+        "Without a cluster, list, verify, purge, retire and unpin take --config or --url in place\n"
+        "of --bootstrap-server.",
     .options = kBackupOptions,
     .operands = "<action>",
     .examples =
@@ -82,10 +106,16 @@ constexpr std::array kActions{
     ActionRow{"list", BackupAction::list, "from,time,cut,json"},
     ActionRow{"verify", BackupAction::verify, "from,time,cut,topic,allow-partial,quick,json"},
     ActionRow{"restore", BackupAction::restore,
-              "from,time,cut,topic,as,allow-partial,quick,no-wait,timeout", true},
-    ActionRow{"confirm", BackupAction::confirm, "", true},
+              "from,time,cut,topic,as,allow-partial,quick,no-wait,timeout,dry-run,json,exclude,"
+              "skip-damaged,with-offsets,read-only,without-secret",
+              true},
+    ActionRow{"cancel", BackupAction::cancel, "as,no-wait,timeout", true},
+    ActionRow{"confirm", BackupAction::confirm, "dry-run,force", true},
     ActionRow{"resume", BackupAction::resume, "", true},
-    ActionRow{"purge", BackupAction::purge, "from,topic,force"},
+    ActionRow{"seal", BackupAction::seal, "", true},
+    ActionRow{"unseal", BackupAction::unseal, "", true},
+    ActionRow{"purge", BackupAction::purge, "from,topic,force,cluster-is-gone"},
+    ActionRow{"retire", BackupAction::retire, "from,force,cluster-is-gone"},
     ActionRow{"unpin", BackupAction::unpin, "from,owner,force"},
 };
 
@@ -155,13 +185,34 @@ Status check_connection(const Options& options, const ActionRow& row) {
                                          : Status();
 }
 
+Status check_restore_options(const Options& options) {
+    if (options.has("topic") != options.has("as")) {
+        return invalid(options.has("as") ? "--as needs --topic: the topic to restore."
+                                         : "--topic needs --as: the name of the new topic.");
+    }
+    if (options.has("with-offsets") && !options.has("topic")) {
+        return invalid("--with-offsets needs --topic. A whole cluster always gets its offsets.");
+    }
+    if (options.has("json") && !options.has("dry-run")) {
+        return invalid("--json cannot be used with restore, unless it has --dry-run.");
+    }
+    for (const std::string_view name : {"exclude", "without-secret"}) {
+        if (options.has(name) && options.has("topic")) {
+            return invalid("--{} cannot be used with --topic.", name);
+        }
+    }
+    return {};
+}
+
 Status check_combination(const Options& options, const ActionRow& row) {
     if (options.has("time") && options.has("cut")) {
         return invalid("Give only one of --time and --cut.");
     }
-    if (row.action == BackupAction::restore && options.has("topic") != options.has("as")) {
-        return invalid(options.has("as") ? "--as needs --topic: the topic to restore."
-                                         : "--topic needs --as: the name of the new topic.");
+    if (row.action == BackupAction::restore) {
+        TRY(check_restore_options(options));
+    }
+    if (row.action == BackupAction::retire && !options.has("from")) {
+        return invalid("retire needs --from: the id of the cluster whose backup is to be erased.");
     }
     if (row.action == BackupAction::purge && !options.has("topic")) {
         return invalid("purge needs --topic: the deleted topic to erase.");
@@ -188,7 +239,20 @@ Result<kafka::RunBackupCommandRequest> request_of(const Options& options, Backup
                                            .new_name = name("as"),
                                            .allows_partial = options.has("allow-partial"),
                                            .is_quick = options.has("quick"),
-                                           .owner = name("owner")};
+                                           .owner = name("owner"),
+                                           .skips_damage = options.has("skip-damaged"),
+                                           .brings_offsets = options.has("with-offsets"),
+                                           .is_read_only = options.has("read-only"),
+                                           .skips_secrets = options.has("without-secret"),
+                                           .cluster_is_gone = options.has("cluster-is-gone")};
+    for (const std::string& list : options.all("exclude")) {
+        for (const std::string_view topic : java::parse_list(list)) {
+            request.excluded.emplace_back(unicode::trim_spaces(topic));
+        }
+    }
+    if (action == BackupAction::restore && options.has("dry-run")) {
+        request.action = std::to_underlying(BackupAction::plan);
+    }
     request.cut = TRY(options.number("cut", 0, INT64_MAX)).value_or(-1);
     if (const auto text = options.text("time")) {
         const Result<std::int64_t> time = parse_instant(*text);
@@ -224,13 +288,14 @@ Result<BackupTask> backup_task_of(const Options& options) {
     TRY(check_own_options(options, row));
     TRY(check_connection(options, row));
     TRY(check_combination(options, row));
-    const bool is_final = row.action == BackupAction::purge || row.action == BackupAction::unpin;
+    const bool is_final = row.options.contains("force");
     BackupTask task{.action = row.action,
                     .connection = option_for_shell(options, "bootstrap-server", "BROKERS") +
                                   option_for_shell(options, "command-config", "FILE"),
                     .prints_json = options.has("json"),
                     .waits = row.action ? !options.has("no-wait") : options.has("wait"),
-                    .asks = is_final && !options.has("force")};
+                    .asks = is_final && !options.has("force"),
+                    .is_dry_run = options.has("dry-run")};
     if (row.action) {
         task.request = TRY(request_of(options, *row.action));
     }

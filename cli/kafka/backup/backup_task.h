@@ -19,6 +19,7 @@ struct BackupTask {
     bool prints_json = false;
     bool waits = false;
     bool asks = false;
+    bool is_dry_run = false;
 };
 
 const Usage& backup_usage();

@@ -49,8 +49,7 @@ std::string restore_status_text(const RestoreView& restore, bool is_latest) {
     out += labelled("State", restore_progress_text(restore));
     const bool is_unconfirmed =
         kafka::restore_state_of(restore.state) == kafka::RestoreState::unconfirmed;
-    if (is_unconfirmed ||
-        (is_latest && kafka::restore_state_of(restore.state) == kafka::RestoreState::done)) {
+    if (is_unconfirmed || is_latest) {
         for (const std::string& sentence : restore.report) {
             out += labelled("Report", visible(sentence));
         }
@@ -60,6 +59,30 @@ std::string restore_status_text(const RestoreView& restore, bool is_latest) {
             labelled("Next", "Retention, compaction and links wait for 'millrace backup confirm'.");
     }
     return out;
+}
+
+std::string evidence_text(const BackupView& backup) {
+    if (backup.check_period_ms < 0) {
+        return "";
+    }
+    std::string window = backup.is_unrestorable ? "not the newest cut" : "unknown";
+    if (backup.restorable_from_ms >= 0) {
+        window = fmt::format("from {} to {}", instant_text(backup.restorable_from_ms),
+                             instant_text(backup.restorable_until_ms));
+    }
+    std::string out = labelled("Restorable", window);
+    out += labelled("Verified",
+                    backup.verified_at_ms < 0 ? "not yet" : instant_text(backup.verified_at_ms));
+    if (backup.all_read_at_ms != backup.verified_at_ms) {
+        out += labelled("All bytes read", backup.all_read_at_ms < 0
+                                              ? "not yet"
+                                              : "since " + instant_text(backup.all_read_at_ms));
+    }
+    return out +
+           labelled(
+               "Key",
+               (backup.key_fingerprint.empty() ? "unknown" : visible(backup.key_fingerprint)) +
+                   (backup.key_since_ms < 0 ? "" : ", since " + instant_text(backup.key_since_ms)));
 }
 
 std::string topic_state_text(const ListedBackup::Topic& topic) {
@@ -72,6 +95,15 @@ std::string topic_state_text(const ListedBackup::Topic& topic) {
 std::string listed_backup_text(const ListedBackup& backup) {
     std::string out = fmt::format("Backup of cluster {}: {}\n", visible(backup.cluster_id),
                                   counted(backup.cut_count, "cut"));
+    if (!backup.name.empty()) {
+        out += labelled("Name", visible(backup.name));
+    }
+    if (!backup.origin.empty()) {
+        out += labelled(
+            "Origin",
+            fmt::format("restored from cluster {}{}", visible(backup.origin),
+                        backup.is_unconfirmed ? ", and not confirmed, as in a drill" : ""));
+    }
     out += labelled("Oldest", cut_text(backup.oldest));
     out += labelled("Newest whole", cut_text(backup.newest_whole));
     TableRows cuts;
@@ -141,6 +173,9 @@ Json listed_backup_json(const ListedBackup& backup) {
         return Json{{"owner", pin.owner}, {"cut", known_figure(pin.cut)}};
     };
     return {{"cluster_id", backup.cluster_id},
+            {"name", backup.name},
+            {"origin", backup.origin},
+            {"is_unconfirmed", backup.is_unconfirmed},
             {"cut_count", backup.cut_count},
             {"oldest", cut_json(backup.oldest)},
             {"newest_whole", cut_json(backup.newest_whole)},
@@ -199,6 +234,7 @@ std::string backup_status_text(const BackupView& backup, std::int64_t now_ms) {
             "Age", age < 0 ? "unknown"
                            : fmt::format("{}; the bucket has everything up to {}",
                                          time_span_text(age), instant_text(backup.whole_at_ms)));
+        out += evidence_text(backup);
     }
     for (const std::string& partition : backup.missed) {
         out += labelled("Missed", visible(partition));
@@ -208,6 +244,12 @@ std::string backup_status_text(const BackupView& backup, std::int64_t now_ms) {
     }
     if (!backup.problem.empty()) {
         out += labelled("Problem", visible(backup.problem));
+    }
+    for (const std::string& warning : backup.warnings) {
+        out += labelled("Warning", visible(warning));
+    }
+    for (const std::string& rule : backup.bucket_rules) {
+        out += labelled("Bucket rule", visible(rule));
     }
     if (backup.is_closed) {
         out += labelled("Clients", "wait until the cluster is restored");
@@ -234,6 +276,19 @@ std::string backup_status_json(const BackupView& backup, std::int64_t now_ms) {
                     {"problem", backup.problem},
                     {"has_conflict", backup.has_conflict},
                     {"is_closed", backup.is_closed},
+                    {"restorable_from_ms", known_figure(backup.restorable_from_ms)},
+                    {"restorable_until_ms", known_figure(backup.restorable_until_ms)},
+                    {"verified_at_ms", known_figure(backup.verified_at_ms)},
+                    {"all_read_at_ms", known_figure(backup.all_read_at_ms)},
+                    {"check_period_ms", known_figure(backup.check_period_ms)},
+                    {"key_since_ms", known_figure(backup.key_since_ms)},
+                    {"key_fingerprint", backup.key_fingerprint},
+                    {"lacks_former_key", backup.lacks_former_key},
+                    {"is_unrestorable", backup.is_unrestorable},
+                    {"warnings", backup.warnings},
+                    {"bucket_rules", backup.bucket_rules},
+                    {"lost_partitions", backup.lost_partitions},
+                    {"is_sealed", backup.is_sealed},
                     {"restores", to_vector<Json>(backup.restores, restore_json)}});
 }
 

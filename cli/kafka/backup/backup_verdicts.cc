@@ -81,6 +81,11 @@ BackupVerdict await_restore(const BackupView& backup, std::int64_t id) {
     return {BackupVerdict::waiting, restore_progress_text(*restore)};
 }
 
+BackupVerdict await_cancellation(const BackupView& backup, std::int64_t id) {
+    const BackupVerdict verdict = await_restore(backup, id);
+    return verdict.kind == BackupVerdict::failed ? BackupVerdict() : verdict;
+}
+
 // The second value may be that of a cut which was under way at the first look. A new controller
 // may report an older time at first.
 BackupVerdict FreshCutWait::look(const BackupView& backup) {
@@ -92,7 +97,9 @@ BackupVerdict FreshCutWait::look(const BackupView& backup) {
         ++x_values_seen;
         x_whole_at_ms = backup.whole_at_ms;
     }
-    if (x_values_seen >= kValuesNeeded) {
+    const bool awaits_check =
+        backup.check_period_ms > 0 && backup.verified_at_ms < 0 && !backup.is_unrestorable;
+    if (x_values_seen >= kValuesNeeded && !awaits_check) {
         return {};
     }
     const std::string why = passing_failure(backup);

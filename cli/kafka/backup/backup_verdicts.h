@@ -28,6 +28,7 @@ struct BackupVerdict {
 };
 
 BackupVerdict await_restore(const BackupView& backup, std::int64_t id);
+BackupVerdict await_cancellation(const BackupView& backup, std::int64_t id);
 
 // Waits for a whole cut that was begun after the first look. It compares no clocks.
 class FreshCutWait {
