@@ -158,6 +158,8 @@ std::string coordinator_settings(const Plan& plan) {
         "clientPort={}\n"
         "clientPortAddress={}\n"
         "maxClientCnxns=0\n"
+        "snapCount=10000\n"
+        "autopurge.purgeInterval=1\n"
         "4lw.commands.whitelist=*\n"
         "admin.enableServer=false\n",
         plan.coordinator_data(), plan.coordinator.port, plan.host);

@@ -4,14 +4,20 @@
 
 #include <algorithm>
 
-#include "lib/base/java_values.h"
-
 namespace millrace::broker::archive {
 namespace {
 
 constexpr std::string_view kMarkerMagic = "MILLBKUP";
 constexpr std::string_view kMetadataMagic = "MILLMETA";
 constexpr std::uint64_t kMarkerBytesMax = 64 << 10;
+// A chain is found backwards and applied forwards. What exceeds this is downloaded twice.
+constexpr std::size_t kChainBytesHeld = 16 << 20;
+
+Job<kafka::CutBody> head_of_cut(const Backup& backup, CutName name, SharedBytes bytes) {
+    auto decoded = backup.store().compute<kafka::CutBody>(
+        [bytes, name] { return decode_cut_head(bytes.view(), name); });
+    co_return about_object(backup.keys().cut(name), co_await decoded);
+}
 
 Job<std::string> read_marker(bucket::StoreAccess& store, std::string key) {
     const SharedBytes bytes = CO_TRY(co_await store.get(key, kMarkerBytesMax));
@@ -76,36 +82,51 @@ Job<std::vector<CutName>> Backup::list_kept() const {
         co_return fail(marker.error());
     }
     auto cuts = CO_TRY(co_await list_cuts(x_keys.cuts()));
-    const std::int64_t first = CO_TRY(co_await condemned_below());
-    std::erase_if(cuts, [first](const CutName& cut) { return cut.number < first; });
+    const Window kept = CO_TRY(co_await window());
+    std::erase_if(cuts, [&](const CutName& cut) { return !kept.keeps(cut.number); });
     co_return cuts;
 }
 
-Job<Cut> Backup::load(CutName name) const {
-    const auto bodies = std::make_shared<std::vector<kafka::CutBody>>();
-    for (std::optional<CutName> next = name; next; next = CutName::parse(bodies->back().parent)) {
-        const std::string key = x_keys.cut(*next);
-        if (bodies->size() == kChainLengthMax) {
+Job<kafka::CutHeader> Backup::read_header(CutName name) const {
+    const SharedBytes bytes = CO_TRY(co_await x_store->get(x_keys.cut(name), kCutBytesMax));
+    kafka::CutBody head = CO_TRY(co_await head_of_cut(*this, name, bytes));
+    co_return std::move(head.header);
+}
+
+Job<Cut> Backup::load(CutName name, TopicFilter wanted,
+                      std::function<Job<>(const Cut&)> each) const {
+    std::vector<std::pair<CutName, SharedBytes>> chain{{name, SharedBytes()}};
+    for (std::size_t size = 0; !chain.back().first.is_full;) {
+        const std::string key = x_keys.cut(chain.back().first);
+        if (chain.size() == kChainLengthMax) {
             co_return about_object(key,
                                    Result<Cut>(fail(Errc::malformed, "its chain is too long")));
         }
         const SharedBytes bytes = CO_TRY(co_await x_store->get(key, kCutBytesMax));
-        auto decoded = x_store->compute<kafka::CutBody>(
-            [bytes, own = *next] { return decode_cut(bytes.view(), own); });
-        bodies->push_back(CO_TRY(about_object(key, co_await decoded)));
+        const auto head = CO_TRY(co_await head_of_cut(*this, chain.back().first, bytes));
+        size += bytes.size();
+        chain.back().second = size <= kChainBytesHeld ? bytes : SharedBytes();
+        chain.emplace_back(*CutName::parse(head.parent), SharedBytes());
     }
-    auto applied = x_store->compute<Cut>([bodies]() -> Result<Cut> {
-        Cut cut;
-        for (; !bodies->empty(); bodies->pop_back()) {
-            TRY(apply_cut(cut, std::move(bodies->back())));
+    const auto cut = std::make_shared<Cut>();
+    for (; !chain.empty(); chain.pop_back()) {
+        const std::string key = x_keys.cut(chain.back().first);
+        if (chain.back().second.empty()) {
+            chain.back().second = CO_TRY(co_await x_store->get(key, kCutBytesMax));
         }
-        return cut;
-    });
-    co_return about_object(x_keys.cut(name), co_await applied);
+        auto applied = x_store->compute<void>([cut, wanted, link = chain.back()]() -> Status {
+            return apply_cut(*cut, TRY(decode_cut(link.second.view(), link.first, wanted)));
+        });
+        CO_TRY(about_object(key, co_await applied));
+        if (each) {
+            CO_TRY(co_await each(*cut));
+        }
+    }
+    co_return std::move(*cut);
 }
 
-Job<Cut> Backup::load_without_purged(CutName name) const {
-    Cut cut = CO_TRY(co_await load(name));
+Job<Cut> Backup::load_without_purged(CutName name, TopicFilter wanted) const {
+    Cut cut = CO_TRY(co_await load(name, std::move(wanted)));
     const auto purged = CO_TRY(co_await list_purged());
     std::erase_if(cut.topics, [&](const auto& topic) { return purged.contains(topic.first); });
     co_return cut;
@@ -159,7 +180,7 @@ Job<> Backup::write_pin(Pin pin) const {
 
 Job<> Backup::pin(Pin pin) const {
     CO_TRY(co_await write_pin(pin));
-    if (pin.cut.number >= CO_TRY(co_await condemned_below())) {
+    if (const Window kept = CO_TRY(co_await window()); kept.keeps(pin.cut.number)) {
         co_return {};
     }
     CO_TRY(co_await unpin(pin));
@@ -179,8 +200,8 @@ Job<std::vector<Pin>> Backup::unpin_all(std::function<bool(const Pin&)> is_wante
     co_return pins;
 }
 
-Job<> Backup::condemn(std::int64_t number) const {
-    const std::string own = fmt::format("{:012}", number);
+Job<> Backup::condemn(Window kept) const {
+    const std::string own = kept.to_string();
     auto names = CO_TRY(co_await list_names(x_keys.condemned()));
     if (std::ranges::count(names, own) == 0) {
         CO_TRY(co_await x_store->put(x_keys.condemned() + own, {}));
@@ -195,11 +216,11 @@ Job<> Backup::condemn(std::int64_t number) const {
     co_return co_await x_store->remove_keys(std::move(names));
 }
 
-Job<std::int64_t> Backup::condemned_below() const {
+Job<Window> Backup::window() const {
     const auto names = CO_TRY(co_await list_names(x_keys.condemned()));
-    std::int64_t highest = 0;
+    Window highest;
     for (const std::string& name : names) {
-        highest = std::max(highest, java::parse_int64(name).value_or(0));
+        highest = std::max(highest, Window::parse(name).value_or(Window()));
     }
     co_return highest;
 }

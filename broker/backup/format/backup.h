@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "broker/backup/format/choice.h"
+#include "broker/backup/format/window.h"
 #include "broker/tier/format/store_access.h"
 #include "lib/jobs/in_parallel.h"
 
@@ -34,9 +34,13 @@ class Backup {
     // In ascending order. The second leaves out those that are condemned.
     Job<std::vector<CutName>> list_cuts(std::string prefix) const;
     Job<std::vector<CutName>> list_kept() const;
-    // Errors: also not_found, malformed and unsupported.
-    Job<Cut> load(CutName name) const;
-    Job<Cut> load_without_purged(CutName name) const;
+    // Errors of the next three: also not_found, malformed and unsupported. `each` sees the cuts that
+    // this one builds on, and then the cut itself.
+    Job<Cut> load(CutName name, TopicFilter wanted = nullptr,
+                  std::function<Job<>(const Cut&)> each = nullptr) const;
+    Job<Cut> load_without_purged(CutName name, TopicFilter wanted = nullptr) const;
+    // It reads one object, so the defaults may be missing.
+    Job<kafka::CutHeader> read_header(CutName name) const;
     Job<std::set<kafka::Uuid>> list_purged() const;
 
     // The metadata of a cut, still encrypted.
@@ -50,9 +54,9 @@ class Backup {
     Job<> unpin(const Pin& pin) const;
     // Removes the pins that are wanted, and returns them.
     Job<std::vector<Pin>> unpin_all(std::function<bool(const Pin&)> is_wanted) const;
-    // Condemns the cuts below a number.
-    Job<> condemn(std::int64_t number) const;
-    Job<std::int64_t> condemned_below() const;
+    // Condemns the cuts that the window does not keep.
+    Job<> condemn(Window kept) const;
+    Job<Window> window() const;
 
  private:
     // The last parts of the keys below a prefix.

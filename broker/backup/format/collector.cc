@@ -3,32 +3,19 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/backup/format/pack.h"
+
 namespace millrace::broker::archive {
 namespace {
 
 constexpr std::size_t kManifestsAtOnce = 8;
-
-// The least size of each object that holds pieces of a cut, or its metadata.
-void add_objects(const Cut& cut, std::map<ObjectId, std::uint64_t>& sizes) {
-    sizes.try_emplace(cut.metadata());
-    for (const auto& [id, topic] : cut.topics) {
-        for (const Shared<Image>& image : topic->partitions) {
-            for (const auto* pieces : {&image->pieces, &image->rewrite.pieces}) {
-                for (const Piece& piece : *pieces) {
-                    std::uint64_t& size = sizes[object_of(piece)];
-                    size = std::max(size, std::uint64_t{piece.position} + piece.size);
-                }
-            }
-        }
-    }
-}
+constexpr std::size_t kBlankedAtOnce = 2;
 
 class Collector {
  public:
-    explicit Collector(Backup backup) : x_backup(std::move(backup)) {}
+    Collector(Backup backup, Blanked& blanked) : x_backup(std::move(backup)), x_blanked(blanked) {}
 
-    Job<Collection> run(std::vector<CutName> cuts, Shared<Cut> newest,
-                        std::int64_t window_start_ms);
+    Job<Collection> run(CollectorOrder order);
 
  private:
     struct TieredNeeds {
@@ -36,31 +23,53 @@ class Collector {
         std::vector<kafka::CutTier> commits = {};
     };
 
+    void need_objects(const Cut& cut);
     void need(const Cut& cut, bool is_oldest, bool is_for_tiered);
     Job<> read_pins(CutNames cuts);
+    Job<> read_spared(CutNames cuts, std::int64_t number);
     Job<> sweep_cuts(CutNames cuts);
-    Job<> sweep_records(const Cut& newest);
+    Job<> sweep_records();
+    Job<> blank(std::string key);
     Job<> sweep_tiered(PartitionId id, const TieredNeeds& needs);
 
     Backup x_backup;
+    Blanked& x_blanked;
     Collection x_result;
     std::int64_t x_oldest_number = -1;
     std::set<CutName> x_cuts;
-    std::map<ObjectId, std::uint64_t> x_objects;
+    std::map<ObjectId, UsedPieces> x_objects;
+    std::vector<std::string> x_partly_used;  // keys
     std::map<PartitionId, TieredNeeds> x_tiered;
-    std::set<kafka::Uuid> x_purged;
 };
+
+void Collector::need_objects(const Cut& cut) {
+    x_objects.try_emplace(cut.metadata());
+    for (const auto& [id, topic] : cut.topics) {
+        if (x_result.purged.contains(id)) {
+            continue;
+        }
+        for (const Shared<Image>& image : topic->partitions) {
+            for (const auto* pieces : {&image->pieces, &image->rewrite.pieces}) {
+                for (const Piece& piece : *pieces) {
+                    if (piece.birth <= x_oldest_number) {
+                        x_objects[object_of(piece)].emplace(piece.position, piece);
+                    }
+                }
+            }
+        }
+    }
+}
 
 void Collector::need(const Cut& cut, bool is_oldest, bool is_for_tiered) {
     x_cuts.insert(cut.name);
     x_cuts.insert(cut.parents.begin(), cut.parents.end());
     if (!is_for_tiered) {
-        add_objects(cut, x_objects);
+        need_objects(cut);
     }
     for (const auto& [id, topic] : cut.topics) {
         for (std::int32_t index = 0; const Shared<Image>& image : topic->partitions) {
             const PartitionId partition{id, index++};
-            if (image->tier.epoch < 0 || x_purged.contains(id)) {
+            if (image->tier.epoch < 0 || x_result.purged.contains(id)) {
                 continue;
             }
             TieredNeeds& needs = x_tiered[partition];
@@ -88,6 +97,19 @@ Job<> Collector::read_pins(CutNames cuts) {
     co_return {};
 }
 
+// A spared cut that cannot be read is of no use, and must not stop the window.
+Job<> Collector::read_spared(CutNames cuts, std::int64_t number) {
+    for (const CutName& name : std::ranges::equal_range(cuts, number, {}, &CutName::number)) {
+        const auto cut = co_await x_backup.load(name);
+        if (cut) {
+            need(*cut, false, false);
+        } else if (!is_damage(cut.error())) {
+            co_return fail(cut.error());
+        }
+    }
+    co_return {};
+}
+
 Job<> Collector::sweep_cuts(CutNames cuts) {
     std::vector<std::string> keys;
     for (const CutName& cut : cuts) {
@@ -99,20 +121,21 @@ Job<> Collector::sweep_cuts(CutNames cuts) {
     return x_backup.store().remove_keys(std::move(keys));
 }
 
-Job<> Collector::sweep_records(const Cut& newest) {
-    std::map<ObjectId, std::uint64_t> unseen;
-    add_objects(newest, unseen);
+Job<> Collector::sweep_records() {
     std::vector<std::string> keys;
     const auto visit = [&](const object_store::Object& object) {
         const auto id = ObjectId::parse(last_part(object.key));
         if (!id) {
             return;
         }
-        const auto current = unseen.find(*id);
-        if (current == unseen.end() && id->birth <= x_oldest_number && !x_objects.contains(*id)) {
+        if (id->birth <= x_oldest_number && !x_objects.contains(*id)) {
             keys.push_back(object.key);
-        } else if (current != unseen.end() && object.size >= current->second) {
-            x_objects.insert(unseen.extract(current));
+            x_blanked.used_counts.erase(*id);
+        } else if (const auto used = x_objects.find(*id);
+                   used != x_objects.end() && !used->second.empty() &&
+                   has_unused_bytes(object.size, used->second) &&
+                   x_blanked.used_counts[*id] != used->second.size()) {
+            x_partly_used.push_back(object.key);
         }
     };
     const Keys& names = x_backup.keys();
@@ -120,11 +143,32 @@ Job<> Collector::sweep_records(const Cut& newest) {
     for (const std::string& prefix : prefixes) {
         CO_TRY(co_await x_backup.store().visit(prefix, visit));
     }
-    for (const auto& [id, size] : unseen) {
-        x_result.lost.insert(id);
-    }
     x_result.deleted_count += keys.size();
     co_return co_await x_backup.store().remove_keys(std::move(keys));
+}
+
+// A damaged object is left to the controller's check, which has its records uploaded again.
+Job<> Collector::blank(std::string key) {
+    const ObjectId id = *ObjectId::parse(last_part(key));
+    auto bytes = co_await x_backup.store().get(key, kObjectBytesMax);
+    if (bytes) {
+        auto blanking = x_backup.store().compute<SharedBytes>(
+            [read = *bytes, used = x_objects.at(id)]() -> Result<SharedBytes> {
+                Bytes object(read.view().begin(), read.view().end());
+                const bool has_changed = TRY(blank_unused(object, used));
+                return has_changed ? SharedBytes(std::move(object)) : SharedBytes();
+            });
+        bytes = about_object(key, co_await blanking);
+    }
+    if (!bytes) {
+        co_return is_damage(bytes.error()) ? Status() : fail(bytes.error());
+    }
+    if (!bytes->empty()) {
+        CO_TRY(co_await x_backup.store().put(key, *bytes));
+        ++x_result.blanked_count;
+    }
+    x_blanked.used_counts[id] = x_objects.at(id).size();
+    co_return {};
 }
 
 // Nothing of a partition is deleted if one of its manifests cannot be read.
@@ -154,44 +198,49 @@ Job<> Collector::sweep_tiered(PartitionId id, const TieredNeeds& needs) {
     co_return co_await x_backup.store().remove(prefix, std::move(names));
 }
 
-Job<Collection> Collector::run(std::vector<CutName> cuts, Shared<Cut> newest,
-                               std::int64_t window_start_ms) {
-    // A window that has been made longer does not bring condemned cuts back.
-    const std::int64_t condemned = CO_TRY(co_await x_backup.condemned_below());
-    x_result.oldest_kept = choose_oldest_kept(cuts, newest->header, window_start_ms);
-    if (x_result.oldest_kept && x_result.oldest_kept->number < condemned) {
-        x_result.oldest_kept.reset();
+Job<Collection> Collector::run(CollectorOrder order) {
+    const Window before = CO_TRY(co_await x_backup.window());
+    x_result.purged = CO_TRY(co_await x_backup.list_purged());
+    // A window that has been made longer does not bring back what is condemned in the bucket.
+    if (!order.oldest || order.oldest->number < before.first) {
+        x_result.pins = CO_TRY(co_await x_backup.list_pins());
+        co_return std::move(x_result);
     }
-    x_purged = CO_TRY(co_await x_backup.list_purged());
-    x_oldest_number = condemned;
-    if (const std::optional<CutName> oldest = x_result.oldest_kept) {
-        const Cut cut = CO_TRY(co_await x_backup.load(*oldest));
-        need(cut, true, false);
-        x_oldest_number = oldest->number;
-        CO_TRY(co_await x_backup.condemn(x_oldest_number));
+    x_result.oldest_kept = order.oldest;
+    x_oldest_number = order.oldest->number;
+    const Cut oldest = CO_TRY(co_await x_backup.load(*order.oldest));
+    need(oldest, true, false);
+    need_objects(*order.newest);
+    const Window window = move_window(before, order.cuts, x_oldest_number);
+    CO_TRY(co_await x_backup.condemn(window));
+    CO_TRY(co_await read_pins(order.cuts));
+    CO_TRY(co_await read_spared(order.cuts, window.spared));
+    // A purge and a collection that have met may each have written back what the other has erased.
+    if (x_blanked.purged != x_result.purged) {
+        x_blanked = {.purged = x_result.purged};
+        order.blanks = true;
     }
-    CO_TRY(co_await read_pins(cuts));
-    if (!x_result.oldest_kept) {
-        x_oldest_number = -1;
-        x_tiered.clear();
+    CO_TRY(co_await sweep_cuts(order.cuts));
+    CO_TRY(co_await sweep_records());
+    if (order.keeps_tiered) {
+        x_result.reads_other_clusters = !std::exchange(x_tiered, {}).empty();
     }
-    CO_TRY(co_await sweep_cuts(cuts));
-    CO_TRY(co_await sweep_records(*newest));
     auto next = x_tiered.begin();
     CO_TRY(
         co_await jobs::in_parallel(x_tiered.size(), kManifestsAtOnce, [&](std::size_t /*number*/) {
             const auto& [id, needs] = *next++;
             return sweep_tiered(id, needs);
         }));
+    CO_TRY(co_await jobs::in_parallel(order.blanks ? x_partly_used.size() : 0, kBlankedAtOnce,
+                                      [this](std::size_t i) { return blank(x_partly_used[i]); }));
     co_return std::move(x_result);
 }
 
 }  // namespace
 
-Job<Collection> collect(Backup backup, std::vector<CutName> cuts, Shared<Cut> newest,
-                        std::int64_t window_start_ms) {
-    Collector collector(std::move(backup));
-    co_return co_await collector.run(std::move(cuts), std::move(newest), window_start_ms);
+Job<Collection> collect(Backup backup, CollectorOrder order, Blanked& blanked) {
+    Collector collector(std::move(backup), blanked);
+    co_return co_await collector.run(std::move(order));
 }
 
 }  // namespace millrace::broker::archive

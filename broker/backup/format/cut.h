@@ -2,6 +2,7 @@
 // the topics and partitions that have not changed.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -58,10 +59,21 @@ struct Cut {
     ObjectId metadata() const { return {header.metadata_birth, header.metadata_nonce}; }
 };
 
+// Says whose images are read. Those of other topics tell only whether the cut has missed them. It runs
+// on another thread, and null stands for all topics.
+using TopicFilter = std::function<bool(const kafka::Uuid& id, std::string_view name)>;
+// With the state of the transactions.
+TopicFilter only_topic(const kafka::Uuid& id);
+inline bool no_topic(const kafka::Uuid& /*id*/, std::string_view /*name*/) {
+    return false;
+}
+
 // The parent is null for a full cut. The departures of a cut begin with those of its parent.
 Bytes encode_cut(const Cut& cut, const Cut* parent);
-// Errors of both: malformed, unsupported.
-Result<kafka::CutBody> decode_cut(BytesView bytes, const CutName& name);
+// Errors of the next three: malformed, unsupported. The first one may leave the topics out.
+Result<kafka::CutBody> decode_cut_head(BytesView bytes, const CutName& name);
+Result<kafka::CutBody> decode_cut(BytesView bytes, const CutName& name,
+                                  const TopicFilter& wanted = nullptr);
 // Turns the parent into the cut. A full cut is applied to an empty one.
 Status apply_cut(Cut& cut, kafka::CutBody body);
 

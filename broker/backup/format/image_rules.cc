@@ -7,8 +7,14 @@
 namespace millrace::broker::archive {
 namespace {
 
-constexpr std::ptrdiff_t kSharedPiecesMax = 24;
+// The pieces of one partition that are in packs, and likewise its small ones outside them.
+constexpr std::ptrdiff_t kRunPiecesMax = 360;
+constexpr std::ptrdiff_t kCrowdedRunPiecesMax = 24;
 constexpr std::ptrdiff_t kMergedPiecesMin = 12;
+constexpr std::ptrdiff_t kCrowdPieces = 360'000;
+constexpr std::uint32_t kSmallPieceBytes = 1 << 20;
+// Each of them is a further copy in the bucket.
+constexpr std::int64_t kRenewalsPerWindow = 4;
 constexpr std::int64_t kSharedMillisMax = 3'600'000;
 // What a piece that keeps a pack alive is taken to cost, beside its own bytes.
 constexpr std::uint64_t kFrozenPieceWeight = 256 << 10;
@@ -76,9 +82,45 @@ kafka::CutReader common_reader(const kafka::CutReader& one, const kafka::CutRead
             one == other ? one.compactions : -1};
 }
 
+bool is_small_piece(const Piece& piece) {
+    return piece.size < kSmallPieceBytes;
+}
+
+// The time since the oldest piece was written or replaced; 0 without pieces.
+std::int64_t renewal_age(const Image& image, const RewriteClock& clock) {
+    return image.pieces.empty()
+               ? 0
+               : std::abs(clock.now_ms -
+                          std::max(image.renewed_ms, image.pieces.front().written_ms));
+}
+
+// Whether the first piece has records below the start of the log, and may be replaced now.
+bool is_front_due(const Image& image, const RewriteClock& clock) {
+    return renewal_age(image, clock) > clock.retention_ms / kRenewalsPerWindow &&
+           image.pieces.front().base_offset < image.start_offset;
+}
+
+// A piece that begins below it may have gaps, so it is only replaced together with all others.
+std::int64_t compacted_end(const Image& image) {
+    return std::max(image.frozen_end, image.horizon);
+}
+
+// A log that is smaller than its pieces has been compacted. In a larger one, the records outside
+// the cut can hide that.
+bool is_compaction_due(const Image& image, const Position& position, const RewriteClock& clock) {
+    const auto bytes = static_cast<std::int64_t>(piece_bytes(image));
+    return position.is_compacted && bytes != position.log_bytes &&
+           renewal_age(image, clock) >
+               clock.retention_ms / (bytes > position.log_bytes ? kRenewalsPerWindow : 1);
+}
+
 bool is_whole_log_due(const Image& image, const Position& position, const RewriteClock& clock) {
     if (image.tier.end_offset > 0) {
         return !position.needs_bucket;
+    }
+    if (is_compaction_due(image, position, clock) ||
+        (is_front_due(image, clock) && compacted_end(image) > image.start_offset)) {
+        return true;
     }
     if (!position.is_compacted && image.frozen_end <= image.start_offset) {
         return false;
@@ -114,6 +156,16 @@ PieceIterator with_similar_pieces(PieceIterator lowest, PieceIterator first, Pie
     return first;
 }
 
+kafka::CutRewrite rewrite_of(const Image& image, PieceIterator first, PieceIterator end) {
+    const std::int64_t base =
+        std::max({first->base_offset, image.start_offset, image.tier.end_offset});
+    return {.base_offset = base,
+            .end_offset = std::prev(end)->end_offset,
+            .reached = base,
+            .written_ms = first->written_ms};
+}
+
+// A record is merged once, when it leaves the packs, unless the cluster is crowded.
 std::optional<kafka::CutRewrite> due_merge(const Image& image, const RewriteClock& clock) {
     const auto is_shared = [](const Piece& piece) { return piece.is_shared; };
     const auto end = image.pieces.end();
@@ -124,28 +176,43 @@ std::optional<kafka::CutRewrite> due_merge(const Image& image, const RewriteCloc
         return std::nullopt;
     }
     const auto behind = std::find_if_not(shared, end, is_shared);
-    const bool leaves_packs = behind != end || bytes_between(shared, behind) >= kLargePieceBytes ||
-                              std::abs(clock.now_ms - shared->written_ms) >
-                                  std::min(kSharedMillisMax, clock.retention_ms);
-    if (!leaves_packs && behind - shared < kSharedPiecesMax) {
+    if (behind != end || behind - shared >= kRunPiecesMax ||
+        bytes_between(shared, behind) >= kLargePieceBytes ||
+        std::abs(clock.now_ms - shared->written_ms) >
+            std::min(kSharedMillisMax, clock.retention_ms)) {
+        return rewrite_of(image, shared, behind);
+    }
+    if (!clock.is_crowded || behind - shared < kCrowdedRunPiecesMax) {
         return std::nullopt;
     }
-    const auto first = leaves_packs
-                           ? with_similar_pieces(lowest, shared, behind)
-                           : with_similar_pieces(shared, behind - kMergedPiecesMin, behind);
-    const std::int64_t base =
-        std::max({first->base_offset, image.start_offset, image.tier.end_offset});
-    return kafka::CutRewrite{.base_offset = base,
-                             .end_offset = std::prev(behind)->end_offset,
-                             .reached = base,
-                             .is_shared = !leaves_packs,
-                             .written_ms = first->written_ms};
+    auto merge =
+        rewrite_of(image, with_similar_pieces(shared, behind - kMergedPiecesMin, behind), behind);
+    merge.is_shared = true;
+    return merge;
+}
+
+// Joins the older half of a long run of small pieces, whose packs have usually left the window.
+std::optional<kafka::CutRewrite> due_join(const Image& image, const RewriteClock& clock) {
+    const std::ptrdiff_t run_max = clock.is_crowded ? kCrowdedRunPiecesMax : kRunPiecesMax;
+    const auto lowest =
+        std::ranges::lower_bound(image.pieces, compacted_end(image), {}, &Piece::base_offset);
+    for (auto at = lowest, run = lowest; at != image.pieces.end() && !at->is_shared; ++at) {
+        run = is_small_piece(*at) ? run : std::next(at);
+        if (at - run >= run_max) {
+            const auto end = at - (run_max / 2);
+            return rewrite_of(image, with_similar_pieces(run, end - (run_max / 4), end), end);
+        }
+    }
+    return std::nullopt;
 }
 
 void complete_rewrite(Image& image) {
     kafka::CutRewrite rewrite = std::exchange(image.rewrite, {});
     for (Piece& piece : rewrite.pieces) {
         piece.written_ms = rewrite.written_ms;
+    }
+    if (!image.pieces.empty() && rewrite.base_offset < image.pieces.front().end_offset) {
+        image.renewed_ms = rewrite.written_ms;
     }
     const auto above = [&](std::int64_t offset) {
         return std::ranges::upper_bound(image.pieces, offset, {}, &Piece::end_offset);
@@ -261,7 +328,25 @@ std::optional<kafka::CutRewrite> due_rewrite(const Image& image, const Position&
                                  .is_whole_log = true,
                                  .written_ms = clock.now_ms};
     }
-    return due_merge(image, clock);
+    if (auto merge = due_merge(image, clock)) {
+        return merge;
+    }
+    if (is_front_due(image, clock) && compacted_end(image) <= image.start_offset) {
+        auto front = rewrite_of(image, image.pieces.begin(), image.pieces.begin() + 1);
+        front.written_ms = clock.now_ms;
+        return front;
+    }
+    return due_join(image, clock);
+}
+
+bool is_crowded(const Cut& cut) {
+    std::ptrdiff_t count = 0;
+    for (const auto& [id, topic] : cut.topics) {
+        for (const Shared<Image>& image : topic->partitions) {
+            count += std::ranges::count_if(image->pieces, is_small_piece);
+        }
+    }
+    return count > kCrowdPieces;
 }
 
 UploadOrder next_rewrite(const Image& image, const Position& position) {

@@ -28,7 +28,11 @@ bool take_upload(Image& image, const Position& position, const UploadResult& res
 struct RewriteClock {
     std::int64_t now_ms = 0;
     std::int64_t retention_ms = 0;
+    bool is_crowded = false;
 };
+
+// Whether the cluster has so many small pieces that short lists matter more than further copies.
+bool is_crowded(const Cut& cut);
 
 // The rewrite that an image without one is due for, if any.
 std::optional<kafka::CutRewrite> due_rewrite(const Image& image, const Position& position,

@@ -87,9 +87,12 @@ class Keys {
     }
     std::string metadata() const { return x_prefix + "metadata/"; }
     std::string pins() const { return x_prefix + "pins/"; }
-    // The cuts below the highest number here may be deleted at any time.
+    // The highest name here is the Window.
     std::string condemned() const { return x_prefix + "condemned/"; }
     std::string purged() const { return x_prefix + "purged/"; }
+    std::string current() const { return x_prefix + "current"; }
+    // Of all objects but the marker.
+    const std::string& prefix() const { return x_prefix; }
 
  private:
     std::string x_marker;

@@ -2,49 +2,26 @@
 
 #include <fmt/format.h>
 
-#include <array>
+#include <algorithm>
 
+#include "broker/backup/format/catalogue.h"
 #include "broker/backup/format/pack.h"
-#include "broker/backup/format/selection.h"
+#include "lib/jobs/signal.h"
+#include "lib/kafka/backup_terms.h"
 
 namespace millrace::broker::archive {
 namespace {
 
 constexpr std::size_t kPacksAtOnce = 4;
-
-// An id that no cut knows may be that of a topic which is newer than the last cut.
-Result<kafka::Uuid> topic_to_purge(const Cut& newest, const std::set<kafka::Uuid>& purged,
-                                   const std::string& topic) {
-    const auto all = departures_named(newest, topic);
-    auto left = all;
-    std::erase_if(left, [&](const auto& one) { return purged.contains(one.topic_id); });
-    if (left.size() > 1) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("{} deleted topics had the name {}; pass one of the ids that "
-                                "millrace backup list shows",
-                                left.size(), topic));
-    }
-    if (!all.empty()) {
-        return (left.empty() ? all : left).front().topic_id;
-    }
-    if (!topic_named(newest, topic).is_zero()) {
-        return fail(Errc::invalid_argument,
-                    fmt::format("the topic {} exists in {}; delete it, and wait for the next cut",
-                                topic, newest.name.describe()));
-    }
-    if (const auto id = kafka::Uuid::parse(topic); id && purged.contains(*id)) {
-        return *id;
-    }
-    return fail(
-        Errc::not_found,
-        fmt::format("the backup knows no deleted topic {:.249}; millrace backup list shows them",
-                    topic));
-}
+constexpr std::uint64_t kPackTailBytes = 256 << 10;  // the index of 10,000 pieces
+constexpr std::int64_t kUsualIntervalMillis = 10'000;
+constexpr std::int64_t kWatchedIntervalMillisMin = 500;
+constexpr std::int64_t kWatchedIntervalMillisMax = 30'000;
 
 Job<> check_no_pin(const Backup& backup, kafka::Uuid id) {
     const auto pins = CO_TRY(co_await backup.list_pins());
     for (const Pin& pin : pins) {
-        const auto cut = co_await backup.load(pin.cut);
+        const auto cut = co_await backup.load(pin.cut, only_topic(id));
         if (!cut && !is_damage(cut.error())) {
             co_return fail(cut.error());
         }
@@ -71,11 +48,28 @@ struct PackErasure {
     std::size_t changed_count = 0;
     std::vector<std::string> unreadable = {};
 
+    // In doubt, the whole pack is read.
+    Job<bool> may_have_topics(const object_store::Object& object, ObjectId id) const {
+        if (object.size <= 2 * kPackTailBytes) {
+            co_return true;
+        }
+        const auto tail = co_await backup.store().get_range(
+            object.key, {object.size - kPackTailBytes, kPackTailBytes});
+        const auto index = tail ? read_pack_tail(tail->view(), id) : fail(tail.error());
+        co_return !index || std::ranges::any_of(index->ranges, [this](const auto& range) {
+            return topic_ids.contains(range.topic_id);
+        });
+    }
+
     // The collector may delete a pack at any time.
     Job<> erase(object_store::Object object) {
-        const auto read = co_await backup.store().get(object.key, kObjectBytesMax);
         progress.done_bytes += static_cast<std::int64_t>(object.size);
         const auto id = ObjectId::parse(last_part(object.key));
+        const bool is_hit = CO_TRY(co_await may_have_topics(object, id.value_or(ObjectId())));
+        if (!is_hit) {
+            co_return {};
+        }
+        const auto read = co_await backup.store().get(object.key, kObjectBytesMax);
         if (!read || !id) {
             co_return read || read.error().code == Errc::not_found ? Status() : fail(read.error());
         }
@@ -132,16 +126,17 @@ Job<> mark_as_purged(const Backup& backup, kafka::Uuid id) {
     co_return unpinned;
 }
 
-Job<std::size_t> remove_objects_of(const Backup& backup, kafka::Uuid id) {
-    const std::string tiered = bucket::topic_prefix(backup.cluster_id(), id);
+// Also discards the unfinished uploads of tiered storage. The window stays.
+Job<std::size_t> remove_below(const Backup& backup, std::string prefix) {
     std::vector<std::string> keys;
-    const std::array prefixes{backup.keys().topic(id), tiered};
-    for (const std::string& prefix : prefixes) {
-        CO_TRY(co_await backup.store().visit(
-            prefix, [&](const auto& object) { keys.push_back(object.key); }));
-    }
+    const std::string window = backup.keys().condemned();
+    CO_TRY(co_await backup.store().visit(prefix, [&](const object_store::Object& object) {
+        if (prefix == window || !object.key.starts_with(window)) {
+            keys.push_back(object.key);
+        }
+    }));
     for (const std::string& key : keys) {
-        const std::string partition = key.substr(0, key.find('/', tiered.size()) + 1);
+        const std::string partition = key.substr(0, key.rfind('/', key.rfind('/') - 1) + 1);
         const auto name = bucket::parse_key(partition, key);
         if (name && name->kind == bucket::ObjectKind::upload) {
             CO_TRY(co_await backup.store().remove(partition, {*name}));
@@ -151,20 +146,138 @@ Job<std::size_t> remove_objects_of(const Backup& backup, kafka::Uuid id) {
     co_return keys.size();
 }
 
-}  // namespace
+class Eraser {
+ public:
+    Eraser(Backup backup, runtime::Loop& loop, OwnCluster own, Command command)
+        : x_backup(std::move(backup)),
+          x_loop(loop),
+          x_own(std::move(own)),
+          x_command(std::move(command)) {}
 
-Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
-                                          std::shared_ptr<Progress> progress) {
-    const auto cuts = CO_TRY(co_await backup.list_kept());
-    const CutName last = CO_TRY(choose_cut(cuts, {.allows_partial = true}));
-    const Cut newest = CO_TRY(co_await backup.load(last));
-    const auto purged = CO_TRY(co_await backup.list_purged());
-    const kafka::Uuid id = CO_TRY(topic_to_purge(newest, purged, topic));
-    if (!purged.contains(id)) {
-        CO_TRY(co_await mark_as_purged(backup, id));
+    Job<std::vector<std::string>> run(Progress& progress);
+
+ private:
+    bool is_own() const { return x_backup.cluster_id() == x_own.id; }
+    Status check_deleted(const kafka::CutDeparture& topic, const CutName& newest) const;
+    Result<kafka::CutDeparture> choose_topic(const Catalogue& catalogue,
+                                             const std::set<kafka::Uuid>& purged);
+    Job<> check_silent() const;
+    Job<> check_unpinned() const;
+    Job<> purge(Progress& progress);
+    Job<> retire();
+    Job<> release_other_backups();
+
+    Backup x_backup;
+    runtime::Loop& x_loop;
+    OwnCluster x_own;
+    Command x_command;
+    std::vector<CutName> x_cuts;  // those that are kept
+    std::vector<std::string> x_notes;
+};
+
+// Errors: invalid_argument if the topic may exist, and busy if its records may still be uploaded.
+Status Eraser::check_deleted(const kafka::CutDeparture& topic, const CutName& newest) const {
+    if (is_own() && x_own.topics.contains(topic.topic_id)) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("the topic {} exists; delete it first", topic.name));
     }
-    const std::size_t removed = CO_TRY(co_await remove_objects_of(backup, id));
-    PackErasure erasure{backup, {}, *progress};
+    if (topic.last_number < newest.number || x_command.cluster_is_gone ||
+        (is_own() && !x_own.takes_cuts)) {
+        return {};
+    }
+    return fail(is_own() ? Errc::busy : Errc::invalid_argument,
+                fmt::format("the topic {} exists in {}; {}", topic.name, newest.describe(),
+                            is_own() ? "wait for the next cut with millrace backup status --wait"
+                                     : "delete it, and wait for the next cut. If that cluster will "
+                                       "never run again, pass --cluster-is-gone"));
+}
+
+Result<kafka::CutDeparture> Eraser::choose_topic(const Catalogue& catalogue,
+                                                 const std::set<kafka::Uuid>& purged) {
+    const auto named = catalogue.named(x_command.topic);
+    std::vector<kafka::CutDeparture> left;
+    Status living;
+    for (const kafka::CutDeparture& topic : named) {
+        const Status deleted = check_deleted(topic, catalogue.newest);
+        if (!deleted && deleted.error().code == Errc::busy) {
+            return fail(Errc::invalid_argument, deleted.error().message);
+        }
+        if (!deleted) {
+            living = deleted;
+            x_notes.push_back(fmt::format(
+                "Another topic named {}, with the id {}, is not erased: it exists in {}.",
+                topic.name, topic.topic_id.to_string(), catalogue.newest.describe()));
+        } else if (!purged.contains(topic.topic_id)) {
+            left.push_back(topic);
+        }
+    }
+    if (left.size() > 1) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("{} deleted topics had the name {}; pass one of the ids that "
+                                "millrace backup list shows",
+                                left.size(), x_command.topic));
+    }
+    if (!left.empty()) {
+        return left.front();
+    }
+    TRY(living);
+    if (!named.empty()) {
+        return named.front();
+    }
+    // An id that no cut knows may be that of a topic which is newer than the last cut.
+    if (const auto id = kafka::Uuid::parse(x_command.topic); id && purged.contains(*id)) {
+        return kafka::CutDeparture{*id, x_command.topic};
+    }
+    return fail(
+        Errc::not_found,
+        fmt::format("the backup knows no deleted topic {:.249}; millrace backup list shows them",
+                    x_command.topic));
+}
+
+// It watches for two intervals, which needs no clock of that cluster. An idle one takes no cuts.
+Job<> Eraser::check_silent() const {
+    if (x_cuts.empty()) {
+        co_return {};
+    }
+    const auto header = co_await x_backup.read_header(x_cuts.back());
+    if (!header && !is_damage(header.error())) {
+        co_return fail(header.error());
+    }
+    const std::int64_t interval_ms =
+        std::clamp(header && header->interval_ms > 0 ? header->interval_ms : kUsualIntervalMillis,
+                   kWatchedIntervalMillisMin, kWatchedIntervalMillisMax);
+    CO_TRY(co_await jobs::after(x_loop, 2ms * interval_ms));
+    const auto cuts = CO_TRY(co_await x_backup.list_kept());
+    if (cuts.empty() || cuts.back() <= x_cuts.back()) {
+        co_return {};
+    }
+    co_return fail(Errc::invalid_argument,
+                   fmt::format("nothing is erased, because the cluster {} is running: it has just "
+                               "written {}",
+                               x_backup.cluster_id(), cuts.back().describe()));
+}
+
+Job<> Eraser::purge(Progress& progress) {
+    std::set<CutName> cuts(x_cuts.begin(), x_cuts.end());
+    const auto pins = CO_TRY(co_await x_backup.list_pins());
+    for (const Pin& pin : pins) {
+        cuts.insert(pin.cut);
+    }
+    const auto catalogue = CO_TRY(co_await read_catalogue(x_backup, {cuts.begin(), cuts.end()}));
+    const auto purged = CO_TRY(co_await x_backup.list_purged());
+    const kafka::CutDeparture topic = CO_TRY(choose_topic(catalogue, purged));
+    const kafka::Uuid id = topic.topic_id;
+    if (!purged.contains(id)) {
+        if (topic.last_number == catalogue.newest.number) {
+            CO_TRY(co_await check_silent());
+        }
+        CO_TRY(co_await mark_as_purged(x_backup, id));
+    }
+    x_own.on_begin(x_backup.cluster_id());
+    std::size_t removed = CO_TRY(co_await remove_below(x_backup, x_backup.keys().topic(id)));
+    removed +=
+        CO_TRY(co_await remove_below(x_backup, bucket::topic_prefix(x_backup.cluster_id(), id)));
+    PackErasure erasure{x_backup, {}, progress};
     CO_TRY(co_await erase_from_packs(erasure));
     if (!erasure.unreadable.empty()) {
         co_return fail(
@@ -173,16 +286,117 @@ Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
                         "or wait until they leave the window: {}",
                         erasure.unreadable.size(), erasure.unreadable.front()));
     }
-    co_return std::vector{
-        fmt::format(
-            "The records of the topic {} with the id {} are erased from all cuts. The purge has "
-            "deleted {} and overwritten {}.",
-            topic, id.to_string(), counted(removed, "object"),
-            counted(erasure.changed_count, "pack")),
-        std::string(
-            "A bucket with versioning keeps the former versions until they are deleted too."),
-        std::string(
-            "If this cluster was restored from another one, the objects of that one may have the topic too.")};
+    x_notes.insert(x_notes.begin(),
+                   fmt::format("The records of the topic {} with the id {} are erased from all "
+                               "cuts. The purge has deleted {} and overwritten {}.",
+                               topic.name, id.to_string(), counted(removed, "object"),
+                               counted(erasure.changed_count, "pack")));
+    if (!catalogue.damage.empty()) {
+        x_notes.push_back(fmt::format("A damaged cut may have another topic of that name: {}.",
+                                      catalogue.damage.front()));
+    }
+    x_notes.emplace_back(
+        "If this cluster was restored from another one, the objects of that one may have the topic too.");
+    co_return {};
+}
+
+Job<> Eraser::check_unpinned() const {
+    const auto pins = CO_TRY(co_await x_backup.list_pins());
+    if (pins.empty()) {
+        co_return {};
+    }
+    co_return fail(Errc::invalid_argument,
+                   fmt::format("{} pins {}, and would lose records. Wait until millrace backup "
+                               "list shows no pin, or, if that cluster is gone, run millrace "
+                               "backup unpin",
+                               pins.front().owner, pins.front().cut.describe()));
+}
+
+Job<> Eraser::release_other_backups() {
+    const std::string owner = bucket::cluster_directory(x_backup.cluster_id()) + ".";
+    const auto ids = CO_TRY(co_await list_backups(x_backup.store()));
+    for (const std::string& id : ids) {
+        const Backup other(x_backup.store(), id);
+        const auto pins = CO_TRY(co_await other.unpin_all(
+            [&](const Pin& pin) { return (pin.owner + ".").starts_with(owner); }));
+        if (!pins.empty()) {
+            x_notes.push_back(fmt::format("That cluster no longer pins the backup of {}.", id));
+        }
+    }
+    co_return {};
+}
+
+// All cuts are condemned before the pins are read, as by the collector. The marker goes last, so that
+// the command finds the backup again after a failure.
+Job<> Eraser::retire() {
+    if (is_own() && (x_own.takes_cuts || x_own.has_level)) {
+        co_return fail(Errc::invalid_argument,
+                       "this cluster still uses its backup; remove millrace.backup.enable from all "
+                       "brokers, and lower millrace.backup.version to 0");
+    }
+    if (!is_own() && !x_command.cluster_is_gone) {
+        co_return fail(Errc::invalid_argument,
+                       "that would also delete the cluster's tiered records. If it will never run "
+                       "again, pass --cluster-is-gone; otherwise run the command on its brokers");
+    }
+    CO_TRY(co_await check_unpinned());
+    CO_TRY(co_await check_silent());
+    const Keys& keys = x_backup.keys();
+    if (!x_cuts.empty()) {
+        const Window none{x_cuts.back().number + 1};
+        CO_TRY(co_await x_backup.condemn(none));
+        if (const Status unpinned = co_await check_unpinned(); !unpinned) {
+            CO_TRY(co_await x_backup.store().remove_keys({keys.condemned() + none.to_string()}));
+            co_return unpinned;
+        }
+    }
+    x_own.on_begin(x_backup.cluster_id());
+    const std::string prefix =
+        is_own() ? keys.prefix() : bucket::cluster_prefix(x_backup.cluster_id());
+    const std::size_t removed = CO_TRY(co_await remove_below(x_backup, prefix));
+    x_notes.push_back(fmt::format("The backup of the cluster {} is retired, which has deleted {}.",
+                                  x_backup.cluster_id(), counted(removed, "object")));
+    if (!is_own()) {
+        CO_TRY(co_await release_other_backups());
+    }
+    CO_TRY(co_await remove_below(x_backup, keys.condemned()));
+    co_return co_await x_backup.store().remove_keys({keys.marker()});
+}
+
+Job<std::vector<std::string>> Eraser::run(Progress& progress) {
+    if (is_own() && x_command.cluster_is_gone) {
+        co_return fail(Errc::invalid_argument,
+                       "that is the backup of this cluster, which is not gone; name another one "
+                       "with --from");
+    }
+    x_cuts = CO_TRY(co_await x_backup.list_kept());
+    Job<> work = x_command.action == std::to_underlying(kafka::BackupAction::purge)
+                     ? purge(progress)
+                     : retire();
+    CO_TRY(co_await work);
+    x_notes.emplace_back(
+        "A bucket with versioning keeps the former versions until they are deleted too.");
+    co_return std::move(x_notes);
+}
+
+}  // namespace
+
+bool is_erasure(const Command& command) {
+    const auto action = static_cast<kafka::BackupAction>(command.action);
+    return action == kafka::BackupAction::purge || action == kafka::BackupAction::retire;
+}
+
+Job<kafka::RunBackupCommandResponse> run_erasure(bucket::StoreAccess& store, runtime::Loop& loop,
+                                                 OwnCluster own, Command command,
+                                                 std::shared_ptr<Progress> progress) {
+    if (command.source.empty() &&
+        command.action == std::to_underlying(kafka::BackupAction::retire)) {
+        co_return fail(Errc::invalid_argument, "name the backup to retire with --from");
+    }
+    Backup backup = CO_TRY(co_await select_backup(store, own.id, command));
+    Eraser eraser(std::move(backup), loop, std::move(own), std::move(command));
+    auto notes = CO_TRY(co_await eraser.run(*progress));
+    co_return kafka::RunBackupCommandResponse{.notes = std::move(notes)};
 }
 
 }  // namespace millrace::broker::archive

@@ -1,13 +1,26 @@
-// Erases a deleted topic from all cuts of a backup.
+// The commands that erase: purge takes a topic out of all cuts, and retire deletes a whole backup.
 #pragma once
 
 #include "broker/backup/format/cut_check.h"
+#include "broker/backup/format/selection.h"
 
 namespace millrace::broker::archive {
 
-// `topic` is a name or an id. It can be run again after a failure. Returns sentences about what it
-// has done. Errors: also not_found; invalid_argument (the topic exists, or a restore needs it).
-Job<std::vector<std::string>> purge_topic(Backup backup, std::string topic,
-                                          std::shared_ptr<Progress> progress);
+// The cluster whose controller runs the command. The id is empty without one.
+struct OwnCluster {
+    std::string id = {};
+    bool takes_cuts = false;
+    bool has_level = false;  // millrace.backup.version
+    std::set<kafka::Uuid> topics = {};
+    // Is told when the checks have passed, before the first object is changed.
+    std::function<void(const std::string& cluster_id)> on_begin = [](const std::string& /*id*/) {};
+};
+
+bool is_erasure(const Command& command);
+// It can be run again after a failure. Errors: also not_found; invalid_argument (the topic or the
+// cluster exists, or a restore needs it).
+Job<kafka::RunBackupCommandResponse> run_erasure(bucket::StoreAccess& store, runtime::Loop& loop,
+                                                 OwnCluster own, Command command,
+                                                 std::shared_ptr<Progress> progress);
 
 }  // namespace millrace::broker::archive

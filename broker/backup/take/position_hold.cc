@@ -34,9 +34,8 @@ void PositionHold::hold(const kafka::HoldOrder& order) {
                                .leader_epoch = partition->leadership().leader_epoch,
                                .start_offset = log.log_start_offset(),
                                .end_offset = partition->knows_end() ? log.high_watermark() : -1});
-        // An empty log may be about to go on behind the bucket, and a mirror to be cut.
-        if ((log.log_end_offset() == 0 || log.config().mirror != log::MirrorRole::none) &&
-            partition->check_leader(-1) != kafka::ErrorCode::none) {
+        // A log may be about to go on behind the bucket, and a mirror to be cut.
+        if (partition->check_leader(-1) != kafka::ErrorCode::none) {
             x_positions.back().end_offset = -1;
         }
     }
@@ -76,7 +75,8 @@ Result<kafka::PositionReport> PositionHold::report(const kafka::HoldOrder& order
         }
         const log::PartitionLog& log = (*partition)->log();
         position.log_bytes = static_cast<std::int64_t>(log.size_bytes());
-        position.is_compacted = log.config().cleanup_compact;
+        position.is_compacted =
+            log.config().cleanup_compact || log.cleaned_to().value_or(0) > log.log_start_offset();
         position.needs_bucket = log.config().is_tiered() || log.has_remote_part();
         if (const auto point = x_context.tier.point_of(**partition)) {
             position.tier_epoch = point->committed.epoch;

@@ -2,11 +2,13 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/backup/format/choice.h"
 #include "broker/backup/format/pack.h"
+#include "broker/backup/format/window.h"
 #include "broker/tier/format/manifest.h"
+#include "lib/base/random.h"
 #include "lib/jobs/in_parallel.h"
 #include "lib/sasl/sealing.h"
+#include "lib/wire/crc32c.h"
 
 namespace cut_test {
 
@@ -51,8 +53,67 @@ TEST_CASE("A cut that was altered, renamed or written by a later release is refu
     bytes[bytes.size() / 2] ^= std::byte{1};
     REQUIRE(decode_cut(bytes, cut.name).error().code == Errc::malformed);
     const Bytes later =
-        bucket::end_envelope(bucket::begin_envelope("MILLCUTS", cut.name.stamp(), 2));
+        bucket::end_envelope(bucket::begin_envelope("MILLCUTS", cut.name.stamp(), 3));
     REQUIRE(decode_cut(later, cut.name).error().code == Errc::unsupported);
+}
+
+TEST_CASE("A cut from before format 12 is read, and its programs refuse a later one") {
+    const Cut cut{.name = {1, 1000, true, true, 5}, .topics = {{kKept, topic_with(0, 3)}}};
+    const Image& image = *cut.topics.at(kKept)->partitions.at(0);
+    const kafka::CutBody body{.name = cut.name.to_string(),
+                              .topics = {{kKept, "t", 3, 1, {}, {{.image = image}}}}};
+    Cut read;
+    REQUIRE(
+        apply_cut(read, decode_cut(wrap("MILLCUTS", cut.name.stamp(), body), cut.name).value()));
+    REQUIRE(*read.topics.at(kKept)->partitions.at(0) == image);
+    const auto refused =
+        unwrap<kafka::CutBody>("MILLCUTS", cut.name.stamp(), encode_cut(cut, nullptr));
+    REQUIRE(refused.error().code == Errc::unsupported);
+}
+
+// Each of 10,000 partitions has got one more piece.
+Cut next_busy_cut(Cut cut, Random& random) {
+    cut.name = {cut.name.number + 1, 1000, true, cut.topics.empty()};
+    Topic topic = cut.name.is_full ? Topic{"wide"} : *cut.topics.at(kGone);
+    topic.partitions.resize(10'000);
+    for (std::uint32_t position = 0; Shared<Image> & shared : topic.partitions) {
+        Image image = shared ? *shared
+                             : Image{.end_offset = random.between(0, INT32_MAX),
+                                     .is_missed = false,
+                                     .read_by = {0, random.between(0, INT64_MAX / 2)}};
+        image.uploaded_end = image.end_offset + random.between(1, 100);
+        image.pieces.push_back({.base_offset = std::exchange(image.end_offset, image.uploaded_end),
+                                .end_offset = image.uploaded_end,
+                                .last_crc = static_cast<std::uint32_t>(random.next()),
+                                .position = position,
+                                .size = static_cast<std::uint32_t>(random.between(100, 900)),
+                                .checksum = static_cast<std::uint32_t>(random.next())});
+        position += image.pieces.back().size;
+        shared = std::make_shared<const Image>(std::move(image));
+    }
+    cut.topics = {{kKept, topic_with(0, cut.name.number + 1)},
+                  {kGone, std::make_shared<const Topic>(std::move(topic))}};
+    return cut;
+}
+
+TEST_CASE("A cut of many partitions is small, and one topic of it can be read alone") {
+    Random random(1);
+    const Cut full =
+        next_busy_cut({.header = {.defaults = {{to_bytes("a"), to_bytes("b")}}}}, random);
+    const Cut next = next_busy_cut(full, random);
+    const Bytes differences = encode_cut(next, &full);
+    REQUIRE(differences.size() < 560'000);
+    const auto read = [&](const TopicFilter& wanted) {
+        Cut cut;
+        REQUIRE(apply_cut(cut, decode_cut(encode_cut(full, nullptr), full.name, wanted).value()));
+        REQUIRE(apply_cut(cut, decode_cut(differences, next.name, wanted).value()));
+        REQUIRE(cut.header == next.header);
+        REQUIRE(*cut.topics.at(kKept)->partitions[0] == *next.topics.at(kKept)->partitions[0]);
+        return cut.topics.at(kGone)->partitions;
+    };
+    REQUIRE(std::ranges::equal(read(nullptr), next.topics.at(kGone)->partitions,
+                               [](const auto& one, const auto& other) { return *one == *other; }));
+    REQUIRE(*read(only_topic(kKept)).at(9999) == Image{.is_missed = false});
 }
 
 TEST_CASE("The names of a backup's objects are read back") {
@@ -62,6 +123,8 @@ TEST_CASE("The names of a backup's objects are read back") {
     REQUIRE(CutName::parse(name.to_string()) == name);
     REQUIRE(!CutName::parse(name.to_string() + "0"));
     REQUIRE(ObjectId::parse(ObjectId{3, -1}.to_string()).value().nonce == -1);
+    REQUIRE(Window::parse("000000000012") == Window{12});
+    REQUIRE(Window::parse(Window{12, 3}.to_string()) == Window{12, 3});
     REQUIRE(Pin::parse(Pin{name, true, "a-b.c"}.to_string())->owner == "a-b.c");
     REQUIRE(RestoreNote::parse(RestoreNote{10'000, 7}.key())->first_producer_id == 7);
 }
@@ -77,28 +140,36 @@ std::vector<CutName> cuts_of(std::string_view kinds) {
     return cuts;
 }
 
-TEST_CASE("A restore takes the last whole cut up to its time") {
-    const auto cuts = cuts_of("Wwpwp");
-    REQUIRE(choose_cut(cuts, {})->number == 4);
-    REQUIRE(choose_cut(cuts, {.allows_partial = true})->number == 5);
-    REQUIRE(choose_cut(cuts, {.time_ms = 399})->number == 2);
-    REQUIRE(choose_cut(cuts, {.time_ms = 400})->number == 4);
-    REQUIRE(choose_cut(cuts, {.time_ms = 900, .current_until_ms = 900})->number == 4);
-    REQUIRE(choose_cut(cuts, {.time_ms = 99}).error().message.contains("outside the window"));
-    REQUIRE(choose_cut(cuts, {.time_ms = 501}).error().message.contains("outside the window"));
-    REQUIRE(choose_cut(cuts, {.number = 3}).error().message.contains("newest whole one is cut 4"));
-    REQUIRE(!choose_cut({}, {}));
+TEST_CASE("The last whole cut is spared below the window until there is a later one") {
+    REQUIRE(move_window({}, cuts_of("WwPpP"), 3) == Window{3, 2});
+    REQUIRE(move_window({3, 2}, cuts_of("WwPpP"), 5) == Window{5, 2});
+    REQUIRE(move_window({3, 2}, cuts_of("WwPpPw"), 5) == Window{5});
+    REQUIRE(move_window({3}, cuts_of("WwPpP"), 5) == Window{5});
+    REQUIRE(move_window({5, 2}, cuts_of("WwPpPw"), 3) == Window{5, 2});
 }
 
-TEST_CASE("A whole cut at the start of the window is kept, with the full one that it builds on") {
+TEST_CASE("A shorter window does not shorten the delay for the cuts of the longer one") {
+    kafka::CutHeader header;
+    note_window(header, 10, 604'800'000, 0);
+    note_window(header, 11, 1000, 10);
+    REQUIRE(deletion_delay(header.longest_window_ms) == std::chrono::hours(6));
+    for (std::int64_t number = 12; number < 40; ++number) {
+        note_window(header, number, 1000, number);
+    }
+    REQUIRE(deletion_delay(header.longest_window_ms) == 250ms);
+}
+
+TEST_CASE("The window begins with the last full cut before its start") {
     const auto oldest = [](std::string_view kinds, std::int64_t start,
                            const kafka::CutHeader& header = {}) {
-        return choose_oldest_kept(cuts_of(kinds), header, start).value_or(CutName()).number;
+        return choose_oldest_kept(cuts_of(kinds), header, start, start + 250)
+            .value_or(CutName())
+            .number;
     };
     REQUIRE(oldest("WwWwWw", 99) == -1);
     REQUIRE(oldest("WwWwWw", 499) == 3);
     REQUIRE(oldest("WwWwWw", 500) == 5);
-    REQUIRE(oldest("WwPpPp", 9000) == 1);
+    REQUIRE(oldest("WwPpPp", 9000) == 5);
     REQUIRE(oldest("WwWwWw", 500, {.void_ranges = {{5, 6}}}) == 3);
     REQUIRE(oldest("WwWwWw", 500, {.void_ranges = {{0, 6}}}) == -1);
 }
@@ -106,7 +177,7 @@ TEST_CASE("A whole cut at the start of the window is kept, with the full one tha
 TEST_CASE("A wrong clock neither shortens the window nor makes it endless") {
     auto cuts = cuts_of("WWWWWW");
     const auto oldest = [&](std::int64_t start) {
-        return choose_oldest_kept(cuts, {}, start).value_or(CutName()).number;
+        return choose_oldest_kept(cuts, {}, start, start + 250).value_or(CutName()).number;
     };
     cuts[1].time_ms = 9000;
     REQUIRE(oldest(250) == 1);
@@ -116,6 +187,7 @@ TEST_CASE("A wrong clock neither shortens the window nor makes it endless") {
     REQUIRE(oldest(250) == 2);
     cuts[5].time_ms = 6;  // it is still behind
     REQUIRE(oldest(-244) == -1);
+    REQUIRE(oldest(250) == 2);  // it is right again, and has taken no cut yet
 }
 
 TEST_CASE("A cut that the coordinators have not seen claimed is foreign") {
@@ -124,11 +196,12 @@ TEST_CASE("A cut that the coordinators have not seen claimed is foreign") {
     for (const CutName& cut : cuts) {
         claim(head, {}, cut);
     }
-    REQUIRE(head.claims.size() < 100);
+    REQUIRE(head.claims.size() < 10);
     REQUIRE(!find_foreign(cuts, head));
     cuts.push_back(cuts.back());
     cuts.back().nonce = 1;
     REQUIRE(find_foreign(cuts, head) == cuts.back());
+    REQUIRE(choose_oldest_kept(cuts, {}, 90'000, 90'000)->number == 199);
 }
 
 TEST_CASE("A purge zeroes one topic in a pack") {
@@ -138,6 +211,29 @@ TEST_CASE("A purge zeroes one topic in a pack") {
     REQUIRE(erase_from_pack(pack, {1, 2}, kGone).value());
     REQUIRE(as_text(pack).substr(0, 7) == std::string_view("\0\0\0bb\0\0", 7));
     REQUIRE(!erase_from_pack(pack, {1, 2}, kGone).value());
+}
+
+TEST_CASE("The records that no cut uses are blanked, unless the others are damaged") {
+    const bool is_pack = GENERATE(false, true);
+    const UsedPieces used{{3,
+                           {.is_shared = is_pack,
+                            .position = 3,
+                            .size = 2,
+                            .checksum = wire::crc32c(as_bytes("bb"))}}};
+    Bytes object = to_bytes("aaabbaa");
+    Bytes tight = to_bytes("bb");
+    if (is_pack) {
+        end_pack(object, {}, {{{kGone, 0, 3}, {kKept, 3, 2}, {kGone, 5, 2}}});
+        end_pack(tight, {}, {{{kKept, 0, 2}}});
+    }
+    REQUIRE(!has_unused_bytes(tight.size(), used));
+    REQUIRE(has_unused_bytes(tight.size() + 1, used));
+    REQUIRE(blank_unused(object, used).value());
+    REQUIRE(as_text(object).substr(0, 7) == std::string_view("\0\0\0bb\0\0", 7));
+    REQUIRE(!blank_unused(object, used).value());
+    object[3] ^= std::byte{1};
+    REQUIRE(!blank_unused(object, used));
+    REQUIRE(!blank_unused(tight, used));
 }
 
 TEST_CASE("A manifest with origins has a version that earlier releases refuse") {

@@ -28,8 +28,8 @@ std::map<int, std::int64_t> table_of(const Entries& entries) {
 
 // A leader whose cleaner ignores every limit, and a bucket.
 struct Model {
-    static constexpr std::uint32_t kEntryBytes = 20'000;
-
+    std::uint32_t entry_bytes = 20'000;
+    RewriteClock clock{0, 1000};
     Entries log;
     std::int64_t start = 0;
     std::int64_t end = 0;
@@ -52,7 +52,7 @@ struct Model {
         return {.leader_epoch = epoch,
                 .start_offset = start,
                 .end_offset = end,
-                .log_bytes = std::ssize(log) * kEntryBytes,
+                .log_bytes = std::ssize(log) * entry_bytes,
                 .is_compacted = compactions > 0};
     }
     UploadResult upload(const UploadOrder& order, std::int64_t offsets_max) {
@@ -62,13 +62,13 @@ struct Model {
         const Entries read(log.lower_bound(order.from), log.lower_bound(result.reached));
         result.has_gaps = std::ssize(read) < result.reached - order.from;
         if (!read.empty()) {
-            result.pieces.push_back(
-                {.base_offset = order.from,
-                 .end_offset = result.reached,
-                 .last_epoch = read.rbegin()->second.epoch,
-                 .nonce = std::ssize(objects),
-                 .is_shared = order.is_shared,
-                 .size = static_cast<std::uint32_t>(read.size()) * kEntryBytes});
+            result.pieces.push_back({.base_offset = order.from,
+                                     .end_offset = result.reached,
+                                     .last_epoch = read.rbegin()->second.epoch,
+                                     .nonce = std::ssize(objects),
+                                     .is_shared = order.is_shared,
+                                     .size = static_cast<std::uint32_t>(read.size()) * entry_bytes,
+                                     .written_ms = clock.now_ms});
             objects.push_back(read);
         }
         return result;
@@ -89,7 +89,7 @@ struct Model {
     }
     void rewrite_once(Image& image, std::int64_t offsets_max) {
         if (image.rewrite.end_offset == 0) {
-            image.rewrite = due_rewrite(image, position(), {0, 1000}).value_or(kafka::CutRewrite());
+            image.rewrite = due_rewrite(image, position(), clock).value_or(kafka::CutRewrite());
         }
         if (image.rewrite.end_offset > 0) {
             (void)take_rewrite(image, upload(next_rewrite(image, position()), offsets_max));
@@ -113,6 +113,7 @@ TEST_CASE("A whole image has the values of its instant, whenever the log is comp
         };
         for (int round = 0; round < 120; ++round) {
             live();
+            model.clock = {seed % 3 == 0 ? 0 : round * 100, 1000, seed % 2 == 0};
             model.epoch += random.below(30) == 0 ? 1 : 0;
             const Position position = model.position();
             const auto expected = table_of(model.log);
@@ -135,8 +136,9 @@ TEST_CASE("A whole image has the values of its instant, whenever the log is comp
     REQUIRE(whole_cuts > 15'000);
 }
 
-TEST_CASE("The pieces of a slow partition stay few, and its records are not uploaded too often") {
+TEST_CASE("In a crowded cluster the pieces stay few, and records are not uploaded too often") {
     Model model;
+    model.clock.is_crowded = true;
     Image image;
     std::size_t most = 0;
     for (int round = 0; round < 3000; ++round) {
@@ -152,6 +154,58 @@ TEST_CASE("The pieces of a slow partition stay few, and its records are not uplo
         uploaded += object.size();
     }
     REQUIRE(uploaded < std::size_t{8} * 3000);
+}
+
+TEST_CASE("Otherwise a record is merged once") {
+    Model model;
+    model.entry_bytes = GENERATE(100U, 10'000U);
+    Image image;
+    for (int round = 0; round < 3000; ++round) {
+        model.append(round, false);
+        model.cut(image);
+        model.rewrite_once(image, 1000);
+    }
+    REQUIRE(image.pieces.size() < 400);
+    REQUIRE(std::ranges::count_if(model.objects,
+                                  [](const Entries& object) { return object.contains(0); }) == 2);
+}
+
+TEST_CASE("The small pieces of a partition that is kept for ever are joined") {
+    Model model;
+    model.entry_bytes = 100;
+    Image image;
+    for (int round = 0; round < 1000; ++round) {
+        model.append(round, false);
+        model.cut(image);
+        model.clock.now_ms += 2000;
+        model.rewrite_once(image, 1000);
+        model.rewrite_once(image, 1000);
+    }
+    REQUIRE(image.pieces.size() <= 360);
+    REQUIRE(model.restore(image).size() == 1000);
+}
+
+TEST_CASE("A piece with a removed record is replaced, but only four times in a window") {
+    const bool is_compacted = GENERATE(false, true);
+    Model model;
+    Image image;
+    for (int key = 0; key < 100; ++key) {
+        model.append(key, false);
+    }
+    model.cut(image);
+    const auto first_stored_at = [&](std::int64_t now_ms) {
+        model.clock.now_ms = now_ms;
+        model.rewrite_once(image, 1000);
+        return model.objects.at(static_cast<std::size_t>(image.pieces[0].nonce)).begin()->first;
+    };
+    for (int key = 0; key < 2; ++key) {
+        model.append(key, true);
+        is_compacted ? model.compact() : (void)++model.start;
+        model.cut(image);
+        REQUIRE(first_stored_at(model.clock.now_ms + 200) == key);
+        REQUIRE(first_stored_at(model.clock.now_ms + 100) == key + 1);
+    }
+    REQUIRE(!due_rewrite(image, model.position(), {900, 1000}));
 }
 
 Image image_of_epochs(Model& model, int count) {
