@@ -237,16 +237,25 @@ def threads(options: argparse.Namespace) -> Tally:
     return run_jobs("threads", options.passed, jobs, 1)
 
 
-def seeds(options: argparse.Namespace) -> Tally:
-    """new seeds in each simulated world"""
-    kept = OUTPUT / "first_seed"
+def new_seeds(part: str, options: argparse.Namespace, count: int, worlds_named: str = "") -> Tally:
+    kept = OUTPUT / ("first_seed" if part == "seeds" else f"first_seed_of_{part}")
     earlier = kept.read_text() if options.resume and kept.exists() else ""
     first = options.first_seed or int(earlier or random.randrange(1 << 20, 1 << 40))
     kept.write_text(str(first))
-    chosen = range(first, first + options.seeds)
-    jobs = seed_jobs(Build("release", options.jobs), options, chosen)
+    chosen = range(first, first + (options.seeds or count))
+    jobs = [job for job in seed_jobs(Build("release", options.jobs), options, chosen) if job.name.startswith(worlds_named)]
     print(f"The seeds are {chosen[0]} to {chosen[-1]}; --first-seed {chosen[0]} repeats them.", flush=True)
-    return run_jobs("seeds", options.passed, jobs, options.jobs)
+    return run_jobs(part, options.passed, jobs, options.jobs)
+
+
+def seeds(options: argparse.Namespace) -> Tally:
+    """new seeds in each simulated world"""
+    return new_seeds("seeds", options, 50)
+
+
+def buckets(options: argparse.Namespace) -> Tally:
+    """new seeds of accidents in a simulated cluster with tiered storage and a backup"""
+    return new_seeds("buckets", options, 500, "sim/bucket_accidents")
 
 
 def mutants(options: argparse.Namespace) -> Tally:
@@ -306,7 +315,8 @@ def emulated(options: argparse.Namespace) -> Tally:
     return declared_tests("emulated", options, "all", 1)
 
 
-PARTS = {part.__name__: part for part in (power, kills, soak, worlds, seeds, mutants, releases, emulated, unit, sim, corpus, fuzz, threads)}
+PARTS = {part.__name__: part
+         for part in (power, kills, soak, worlds, seeds, buckets, mutants, releases, emulated, unit, sim, corpus, fuzz, threads)}
 
 
 def positive(text: str) -> int:
@@ -321,7 +331,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("parts", nargs="*", metavar="PART", help="default: all")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), help="compilers or tests at the same time")
     parser.add_argument("--only", default=".", metavar="PATTERN", help="only the tests and worlds whose name in ctest matches")
-    parser.add_argument("--seeds", type=positive, default=50, help="new seeds for each world (default: 50)")
+    parser.add_argument("--seeds", type=positive, help="new seeds for each world (default: 50, and 500 in the part buckets)")
     parser.add_argument("--first-seed", type=positive, help="default: random, or that of the run that is resumed")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed on the same sources")
     parser.add_argument("--fuzz-seconds", type=positive, default=30, help="for each fuzz target (default: 30)")

@@ -102,6 +102,10 @@ foreach(scenario cuts window one-topic generations compaction purge unclean-elec
     set_tests_properties(sim/${name}_long PROPERTIES LABELS world TIMEOUT 3600)
   endif()
 endforeach()
+# Accidents of a whole cluster and its bucket. The part buckets of make proof runs 500 new seeds.
+millrace_short_world(bucket_accidents 4 --backup accidents)
+add_test(NAME sim/bucket_accidents_determinism
+         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
 # The schema registry. The long test has 1,000 failovers of its writer.
 millrace_short_world(registry 1 --registry 5)
 add_test(NAME sim/registry_long COMMAND sim_test --registry 20 --first 1001 --seeds 50)

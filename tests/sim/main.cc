@@ -50,6 +50,10 @@ void say_how_to_replay(int) {
     (void)!::write(2, replay_line, std::strlen(replay_line));
 }
 
+std::vector<std::string> possible_accidents(const ScenarioOptions& options) {
+    return options.backup == backup::kAccidentScenario ? bucket_accident_names() : accident_names();
+}
+
 std::string replay_command(const ScenarioOptions& options) {
     const std::string brokers =
         std::string(options.transactions_v2 ? " --transactions-v2" : "") +
@@ -68,7 +72,7 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.accidents.empty()
              ? ""
              : fmt::format(" --accidents {}",
-                           options.accidents == accident_names()
+                           options.accidents == possible_accidents(options)
                                ? "all"
                                : fmt::to_string(fmt::join(options.accidents, ",")))) +
         (options.situation.empty() ? "" : " --situation " + options.situation);
@@ -221,16 +225,21 @@ int run_all(const Arguments& arguments) {
     return failed == 0 ? 0 : 1;
 }
 
-void add_accidents(CLI::App& app, ScenarioOptions& scenario) {
-    std::vector<std::string> choices = accident_names();
-    choices.emplace_back("all");
-    const auto choose = [&scenario](const std::vector<std::string>& names) {
-        scenario.accidents = std::ranges::count(names, "all") > 0 ? accident_names() : names;
-    };
-    app.add_option_function<std::vector<std::string>>(
-           "--accidents", choose, "what people do to the brokers' disks, in any world")
-        ->delimiter(',')
-        ->check(CLI::IsMember(choices));
+// Returns false if a name is not that of an accident of the chosen world.
+bool resolve_accidents(ScenarioOptions& scenario) {
+    const std::vector<std::string> possible = possible_accidents(scenario);
+    for (const std::string& name : scenario.accidents) {
+        if (name != "all" && std::ranges::count(possible, name) == 0) {
+            fmt::print(stderr, "this world has no accident '{}'; choose all, or some of {}\n", name,
+                       fmt::join(possible, ","));
+            return false;
+        }
+    }
+    if (std::ranges::count(scenario.accidents, "all") > 0 ||
+        (scenario.accidents.empty() && scenario.backup == backup::kAccidentScenario)) {
+        scenario.accidents = possible;
+    }
+    return true;
 }
 
 // These worlds choose their own servers and clients.
@@ -289,7 +298,9 @@ int main(int argc, char** argv) {
         ->check(CLI::IsMember(millrace::sim::storage_scenario_names()))
         ->excludes("--ensemble", "--brokers");
     millrace::sim::add_worlds(app, scenario);
-    millrace::sim::add_accidents(app, scenario);
+    app.add_option("--accidents", scenario.accidents,
+                   "what people do to the disks or to the bucket: all, or names from the README")
+        ->delimiter(',');
     app.add_option("--expect-loss", arguments.expected,
                    "passes when a check reports a loss with this text");
     app.add_flag("--expect-torn", arguments.expects_tear,
@@ -306,6 +317,9 @@ int main(int argc, char** argv) {
         ->excludes("--link", "--tier", "--backup", "--registry");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
+    if (!millrace::sim::resolve_accidents(scenario)) {
+        return 2;
+    }
     scenario.transactions = scenario.transactions || scenario.transactions_v2;
     if (arguments.seed) {
         arguments.first = *arguments.seed;

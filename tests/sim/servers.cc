@@ -335,7 +335,7 @@ void add_feature_settings(ConfigSource& settings, Random& random, int replicas) 
 MakeProgram broker_program(ConfigSource settings, std::int32_t id, std::string name,
                            ReplicaChecks& replicas, JournalChecks& journals, Situations& situations,
                            std::int16_t first_epoch) {
-    if (!replicas.world().accidents().empty()) {
+    if (has_disk_accidents(replicas.world())) {
         replace_settings(settings, {{"millrace.log.scrub.interval.ms", "10000"}});
     }
     settings.entries.push_back({"broker.id", std::to_string(id), 0});

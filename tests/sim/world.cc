@@ -256,6 +256,14 @@ void World::slow_disk(const std::string& name, Duration extra) {
 void World::jump_clock(const std::string& name, std::int64_t millis) {
     note(name, "clock", std::to_string(millis));
     x_machines.at(name).wall_offset_millis += millis;
+    x_machines.at(name).jumped_millis += millis;
+}
+
+void World::correct_clock(const std::string& name) {
+    const Machine& machine = x_machines.at(name);
+    if (machine.jumped_millis != 0) {
+        jump_clock(name, -machine.jumped_millis);
+    }
 }
 
 void World::fail_disk(const std::string& name, DiskFault kind) {

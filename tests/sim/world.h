@@ -86,6 +86,8 @@ class World {
     // Added to every sync of the machine from now on.
     void slow_disk(const std::string& name, Duration extra);
     void jump_clock(const std::string& name, std::int64_t millis);
+    // Undoes its jumps. A wrong clock holds expiry and compaction, and the store refuses it.
+    void correct_clock(const std::string& name);
     // The next operation of the kind fails. After a failed sync of a log the program must end.
     void fail_disk(const std::string& name, DiskFault kind);
     // Its files may grow by so much; absent: there is room again.
@@ -126,6 +128,7 @@ class World {
         std::unique_ptr<SimDisk> disk;
         Duration sync_extra{};
         std::int64_t wall_offset_millis = 0;
+        std::int64_t jumped_millis = 0;
         std::unique_ptr<Life> life;
         std::uint64_t lives = 0;  // counts crashes too: what was planned before one is void
         std::size_t power_losses = 0;

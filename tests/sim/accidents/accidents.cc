@@ -123,12 +123,26 @@ constexpr auto kAccidents = std::to_array<ClusterAccidents::Kind>({
     {"hanging-disk", Needs::nothing, &ClusterAccidents::hang_disk},
 });
 
+struct BucketKind {
+    std::string_view name;
+    Status (BucketAccidents::*happen)();
+};
+
+constexpr auto kBucketAccidents = std::to_array<BucketKind>({
+    {"old-volumes", &BucketAccidents::restore_all_volumes},
+    {"running-clone", &BucketAccidents::run_clone},
+    {"vanished-objects", &BucketAccidents::remove_objects},
+    {"changed-objects", &BucketAccidents::change_objects},
+    {"wrong-year", &BucketAccidents::jump_clocks},
+    {"mistyped-secret", &BucketAccidents::mistype_secret},
+});
+
 const ClusterAccidents::Kind& kind_named(const std::string& name) {
     return *std::ranges::find(kAccidents, name, &ClusterAccidents::Kind::name);
 }
 
 void ClusterAccidents::begins(const std::string& machine) {
-    if (x_world.accidents().empty() || !x_brokers.insert(machine).second) {
+    if (!has_disk_accidents(x_world) || !x_brokers.insert(machine).second) {
         return;
     }
     x_world.options_of(machine).accidents = this;
@@ -439,6 +453,23 @@ std::string ClusterAccidents::hang_disk() {
 
 std::vector<std::string> accident_names() {
     return names_of(kAccidents);
+}
+
+std::vector<std::string> bucket_accident_names() {
+    return names_of(kBucketAccidents);
+}
+
+Status have_accident(World& world, BucketAccidents& accidents) {
+    const std::string& name = world.accidents()[world.random().below(world.accidents().size())];
+    const BucketKind& kind = *std::ranges::find(kBucketAccidents, name, &BucketKind::name);
+    world.note("world", "accident", name);
+    world.situations().count(kind.name);
+    return with_context(name, (accidents.*kind.happen)());
+}
+
+bool has_disk_accidents(const World& world) {
+    return !world.accidents().empty() &&
+           std::ranges::count(kAccidents, world.accidents()[0], &ClusterAccidents::Kind::name) > 0;
 }
 
 bool destroys_files(const World& world) {

@@ -1,4 +1,4 @@
-// What people and other programs do to the disks of a cluster's brokers. The list is in accidents.cc.
+// What people and other programs do to a cluster's disks and to its bucket. The list is in accidents.cc.
 //
 // While one intact copy of an acknowledged record exists, no accident may remove or hide it. Accidents
 // that destroy files hit one broker, the victim, and only where another broker has the records. All
@@ -38,7 +38,25 @@ class Accidents {
     virtual void end() = 0;
 };
 
+// These hit a whole cluster with a bucket. They need a person, so each runs the world until it is over.
+class BucketAccidents {
+ public:
+    virtual ~BucketAccidents() = default;
+
+    virtual Status restore_all_volumes() = 0;
+    virtual Status run_clone() = 0;
+    virtual Status remove_objects() = 0;
+    virtual Status change_objects() = 0;
+    virtual Status jump_clocks() = 0;
+    virtual Status mistype_secret() = 0;
+};
+
+// Draws one of the world's accidents, all of which have to be those of a bucket.
+Status have_accident(World& world, BucketAccidents& accidents);
+
 std::vector<std::string> accident_names();
+std::vector<std::string> bucket_accident_names();
+bool has_disk_accidents(const World& world);
 // Whether one of the world's accidents destroys files.
 bool destroys_files(const World& world);
 // The world outlives the result. If the world has no accidents, nothing is drawn.

@@ -18,7 +18,7 @@ struct Variant {
     std::int16_t brokers = 0;  // 0: drawn
 };
 
-constexpr std::array<Variant, 8> kVariants{{
+constexpr std::array<Variant, 9> kVariants{{
     {"cuts", lose_cluster},
     {"compaction", overtake_uploads},
     {"window", collect_old_cuts, 6s},
@@ -27,6 +27,7 @@ constexpr std::array<Variant, 8> kVariants{{
     {"generations", restore_twice},
     {"unclean-election", elect_uncleanly, Role().retention, 3},
     {"clone", clone_disks},
+    {kAccidentScenario, suffer_accidents},
 }};
 
 void add_counts(Cluster& cluster, Outcome& outcome) {
@@ -55,11 +56,18 @@ Outcome run_backups(const ScenarioOptions& options) {
     shared.start_store(tier::draw_from(world.random(), {7UL, 1'000UL}));
     Restores restores(shared);
     const auto brokers = tier::draw_from<std::int16_t>(world.random(), {1, 2, 3, 3, 3});
-    Cluster& origin =
-        restores.add_cluster("origin", {.brokers = variant.brokers > 0 ? variant.brokers : brokers,
-                                        .interval = draw_interval(world.random()),
-                                        .retention = variant.retention});
-    const Status prepared = prepare(origin);
+    Role role{.brokers = variant.brokers > 0 ? variant.brokers : brokers,
+              .interval = draw_interval(world.random()),
+              .retention = variant.retention};
+    // That scenario waits for several checks of the backup, so it has a smaller and quicker cluster.
+    const bool has_accidents = variant.name == kAccidentScenario;
+    if (has_accidents) {
+        role = {.brokers = tier::draw_from<std::int16_t>(world.random(), {1, 1, 2, 2, 3}),
+                .interval = 500ms,
+                .retention = tier::draw_from<Duration>(world.random(), {6s, role.retention})};
+    }
+    Cluster& origin = restores.add_cluster("origin", role);
+    const Status prepared = has_accidents ? Status{} : prepare(origin);
     const Status ended = prepared ? variant.run(restores, origin) : prepared;
     if (!ended) {
         world.violation(ended.error().message);

@@ -8,6 +8,8 @@
 
 namespace millrace::sim::backup {
 
+inline constexpr const char* kAccidentScenario = "accidents";
+
 std::vector<std::string> scenario_names();
 
 // options.backup is one of those names.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "lib/kafka/configs.h"
 #include "lib/kafka/topic_name.h"
 #include "tests/sim/sim_inode.h"
 #include "tests/sim/tier/history.h"
@@ -19,7 +20,7 @@ std::map<std::string, std::string> settings_of(BucketWorld& shared, const Role& 
     own["millrace.tier.delete.delay.ms"] = tier::draw_from(random, {"100", "1000"});
     own["log.retention.check.interval.ms"] = "1000";
     own["log.cleaner.backoff.ms"] = tier::draw_from(random, {"100", "500"});
-    own["millrace.backup.secret"] = "the secret of the simulated backup";
+    own["millrace.backup.secret"] = role.secret;
     own["millrace.restore.expected"] = role.expects_restore ? "true" : "false";
     if (role.interval > 0s) {
         own["millrace.backup.enable"] = "true";
@@ -29,20 +30,12 @@ std::map<std::string, std::string> settings_of(BucketWorld& shared, const Role& 
     return own;
 }
 
-SimDisk::InodePtr copy_of(const SimDisk::Inode& inode) {
-    auto copy = std::make_shared<SimDisk::Inode>(inode);
-    for (auto& [name, entry] : copy->entries) {
-        entry = copy_of(*entry);
-    }
-    copy->durable_entries = copy->entries;
-    return copy;
-}
-
 }  // namespace
 
-Cluster::Cluster(BucketWorld& given, const std::string& name, const Role& role)
+Cluster::Cluster(BucketWorld& given, const std::string& name, const Role& given_role)
     : shared(given),
       world(given.world),
+      role(given_role),
       site(world, given.journals, name, role.brokers, settings_of(given, role)) {
     if (role.interval > 0s) {
         site.replica_checks().observe_turns(
@@ -123,7 +116,7 @@ std::int32_t Cluster::any_broker() {
 }
 
 Status Cluster::heal() {
-    shared.end_faults(site, site.name() + "-operator");
+    shared.end_faults(site);
     return shared.eventually("all replicas are in sync", [this]() -> Status {
         // A controlled shutdown can outlast the faults by its retries.
         for (const std::string& server : site.servers()) {
@@ -138,7 +131,7 @@ Status Cluster::heal() {
 }
 
 void Cluster::destroy() {
-    shared.end_faults(site, site.name() + "-operator");
+    shared.end_faults(site);
     x_is_destroyed = true;
     for (const auto* machines : {&site.servers(), &site.clients()}) {
         for (const std::string& machine : *machines) {
@@ -147,13 +140,12 @@ void Cluster::destroy() {
     }
 }
 
-void Cluster::become_clone_of(Cluster& other) {
+void Cluster::become_clone_of(Cluster& other, bool is_by_file) {
     for (std::size_t i = 0; i < site.servers().size(); ++i) {
         const std::string& own = site.servers()[i];
         const std::string& model = other.site.servers().at(i);
         world.crash(own, CrashKind::power);
-        world.crash(model, CrashKind::power);
-        *world.disk(own).find("/") = *copy_of(*world.disk(model).find("/"));
+        *world.disk(own).find("/") = *world.disk(model).find("/")->durable_copy(is_by_file);
         for (const std::string& foreign : other.site.servers()) {
             world.cut(own, foreign);
             world.cut(foreign, own);
@@ -161,9 +153,36 @@ void Cluster::become_clone_of(Cluster& other) {
     }
     history.copy_from(other.history);
     books = other.books;
+    late_topic = other.late_topic;
     site.workload() = other.site.workload();
     site.workload().busy.clear();
     other.twin = this;
+}
+
+Status Cluster::end_hold() {
+    constexpr std::int8_t kBrokerResource = 4;
+    constexpr std::int8_t kDelete = 1;
+    const std::string hold = "millrace.retention.hold";
+    kafka::DescribeConfigsRequest question;
+    question.resources.push_back({kBrokerResource, "", std::vector{hold}});
+    if (TRY(caller.ask(kafka::TheController{}, question, 4)).results.at(0).configs.empty()) {
+        return {};
+    }
+    world.note(site.name(), "ends-hold", "");
+    kafka::IncrementalAlterConfigsRequest order;
+    order.resources.push_back({kBrokerResource, "", {{hold, kDelete, std::nullopt}}});
+    return TRY(caller.ask(kafka::TheController{}, order, 1)).responses.at(0).error_code == 0
+               ? Status{}
+               : fail(Errc::busy, "the hold stays");
+}
+
+Status Cluster::follow_advice() {
+    TRY(end_hold());
+    if (const auto status = TRY(describe()); status.has_conflict || status.lost_partitions > 0) {
+        world.note(site.name(), "resumes", status.problem);
+        TRY(run(command_of(kafka::BackupAction::resume)));
+    }
+    return {};
 }
 
 Result<kafka::RunBackupCommandResponse> Cluster::run(Command command) {
@@ -211,9 +230,12 @@ Result<BackupListing> Cluster::list(const std::string& source) {
     return fail(Errc::not_found, "the bucket lists no backup of " + source);
 }
 
-Status Cluster::await_backup() {
+Status Cluster::await_backup(bool follows_advice) {
     const Instant since = world.now();
     return shared.eventually("the backup is whole", [&]() -> Status {
+        if (follows_advice) {
+            TRY(follow_advice());
+        }
         const kafka::DescribeBackupResponse status = TRY(describe());
         for (const Period& period : history.when_controller_read(status.whole_at_ms)) {
             if (period.from > since) {

@@ -30,6 +30,7 @@ struct Role {
     Duration interval = {};  // between cuts; 0: the cluster has no backup
     Duration retention = 7 * 24 * 3'600s;
     bool expects_restore = false;
+    std::string_view secret = "the secret of the simulated backup";
 };
 
 inline Command command_of(kafka::BackupAction action, const std::string& source = "") {
@@ -39,7 +40,7 @@ inline Command command_of(kafka::BackupAction action, const std::string& source 
 class Cluster {
  public:
     // The world outlives it.
-    Cluster(BucketWorld& shared, const std::string& name, const Role& role);
+    Cluster(BucketWorld& shared, const std::string& name, const Role& given_role);
 
     Status create_topics();
     // A tiered topic keeps only its active segment on the disks.
@@ -59,9 +60,13 @@ class Cluster {
     Status heal();
     // All its servers and clients lose power for good.
     void destroy();
-    // Both clusters lose power, and this one gets a copy of the other's disks and past. It has as many
-    // brokers. They no longer reach each other.
-    void become_clone_of(Cluster& other);
+    // This cluster loses power, and gets a copy of the other's disks and past. It has as many brokers.
+    // They no longer reach each other.
+    void become_clone_of(Cluster& other, bool is_by_file);
+    // Removes millrace.retention.hold, which the brokers set when they notice a copy.
+    Status end_hold();
+    // Ends the hold, and resumes the backup if its status asks for that.
+    Status follow_advice();
 
     // Runs until the command has ended. Errors: invalid_argument for a final error of the
     // controller; after the others the command may be given again.
@@ -71,7 +76,7 @@ class Cluster {
     Result<kafka::DescribeBackupResponse> describe();
     Result<BackupListing> list(const std::string& source);
     // Waits until a whole cut has all that has been committed by now.
-    Status await_backup();
+    Status await_backup(bool follows_advice = false);
 
     // With their leader epochs, and those of internal topics too.
     Result<std::map<Place, std::int32_t>> partitions();
@@ -83,6 +88,7 @@ class Cluster {
 
     BucketWorld& shared;
     World& world;
+    const Role role;
     link::Site site;
     link::SiteAdmin admin{world, site};
     tier::Caller caller{world, site, site.name() + "-operator"};

@@ -150,6 +150,13 @@ void CommitHistory::follow(const std::string& machine, broker::replica::Partitio
     if (leader.high_watermark() > line.end()) {
         line.ends[leader.high_watermark()] = x_world.now();
     }
+    past.local_start = std::max(past.local_start, log.local_start_offset());
+    if (x_twin != nullptr && past.learned < log.local_start_offset()) {
+        const Place place{leader.id().topic, leader.id().partition.value()};
+        const auto& uploaded = x_twin->x_partitions.at(place).lines.back().batches;
+        line.batches.insert(uploaded.lower_bound(past.learned),
+                            uploaded.lower_bound(log.local_start_offset()));
+    }
     past.learned = std::max(past.learned, log.local_start_offset());
     while (past.learned < leader.high_watermark()) {
         Bytes bytes = tier::read_local_batch(x_world.disk(machine), log, past.learned);

@@ -35,9 +35,10 @@ struct Line {
 };
 
 struct PartitionPast {
-    std::vector<Line> lines{1};  // an election that loses committed records begins another one
-    std::int32_t epoch = -1;     // the highest that a leader has had
-    std::int64_t learned = 0;    // the last line has the batches below this offset
+    std::vector<Line> lines{1};    // an election that loses committed records begins another one
+    std::int32_t epoch = -1;       // the highest that a leader has had
+    std::int64_t learned = 0;      // the last line has the batches below this offset
+    std::int64_t local_start = 0;  // the highest that a leader has had
     bool expects_loss = false;
     // By broker: each change of its log start offset, which is -1 while it does not lead.
     std::map<std::int32_t, std::map<Instant, std::int64_t>> starts;
@@ -64,7 +65,9 @@ class CommitHistory {
     void inherit(const Place& place, const std::map<std::int64_t, Bytes>& batches);
 
     // The cluster has got the disks of the other one.
-    void copy_from(const CommitHistory& other) {
+    void copy_from(CommitHistory& other) {
+        x_twin = &other;
+        other.x_twin = this;
         x_partitions = other.x_partitions;
         x_controllers = other.x_controllers;
     }
@@ -79,6 +82,7 @@ class CommitHistory {
                 PartitionPast& past);
 
     World& x_world;
+    const CommitHistory* x_twin = nullptr;  // leaders may take its records from the bucket
     std::map<Place, PartitionPast> x_partitions;
     std::map<std::int64_t, Period> x_controllers;  // by what their clocks showed at the start
 };

@@ -94,6 +94,11 @@ Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
     return status;
 }
 
+Result<RestoreStatus> Restores::restore_without_faults(Cluster& target, const Command& order) {
+    ++x_checked;
+    return await_restore(target, TRY(target.insist(order)).restore_id, false);
+}
+
 Result<RestoreStatus> Restores::await_restore(Cluster& target, std::int64_t id, bool has_faults) {
     World& world = x_shared.world;
     RestoreStatus last;

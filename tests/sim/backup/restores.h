@@ -22,6 +22,7 @@ class Restores {
     // invalid_argument if the order is refused.
     Result<RestoreStatus> restore(Cluster& target, const Command& order,
                                   const Meanwhile& meanwhile = {});
+    Result<RestoreStatus> restore_without_faults(Cluster& target, const Command& order);
     // For a cluster that has been restored and not yet confirmed.
     Status check(const Cluster& origin, const Cut& cut, Cluster& restored);
     Status restore_cut(const Cluster& origin, const Cut& cut, Cluster& target,

@@ -20,29 +20,6 @@ void work(Cluster& cluster, std::int64_t least_millis, std::int64_t most_millis)
         std::chrono::milliseconds(cluster.world.random().between(least_millis, most_millis)));
 }
 
-Status create_late_topic(Cluster& cluster) {
-    Random& random = cluster.world.random();
-    cluster.late_topic.ask(1, cluster.world.now());
-    TRY(cluster.create_topic(link::kLate, 1, random.chance(0.5)));
-    cluster.late_topic.acknowledge(cluster.world.now());
-    for (std::int64_t left = random.between(3, 15); left > 0; --left) {
-        TRY(cluster.write({link::kLate, 0}, {"late", fmt::format("{} {}", kLateValue, left)}));
-    }
-    return {};
-}
-
-Status delete_late_topic(Cluster& cluster) {
-    cluster.late_topic.ask(0, cluster.world.now());
-    TRY(cluster.shared.eventually("the topic is deleted", [&]() -> Status {
-        TRY(cluster.admin.delete_topic(link::kLate));
-        return TRY(cluster.partitions()).contains({link::kLate, 0})
-                   ? fail(Errc::busy, "it is still listed")
-                   : Status{};
-    }));
-    cluster.late_topic.acknowledge(cluster.world.now());
-    return {};
-}
-
 // A fault may prevent each of these.
 void delete_records(Cluster& cluster) {
     Random& random = cluster.world.random();
@@ -145,6 +122,29 @@ Status await_absence(Cluster& cluster, std::int32_t broker) {
 
 Duration draw_interval(Random& random) {
     return std::chrono::milliseconds(random.between(2'000, 4'000));
+}
+
+Status create_late_topic(Cluster& cluster) {
+    Random& random = cluster.world.random();
+    cluster.late_topic.ask(1, cluster.world.now());
+    TRY(cluster.create_topic(link::kLate, 1, random.chance(0.5)));
+    cluster.late_topic.acknowledge(cluster.world.now());
+    for (std::int64_t left = random.between(3, 15); left > 0; --left) {
+        TRY(cluster.write({link::kLate, 0}, {"late", fmt::format("{} {}", kLateValue, left)}));
+    }
+    return {};
+}
+
+Status delete_late_topic(Cluster& cluster) {
+    cluster.late_topic.ask(0, cluster.world.now());
+    TRY(cluster.shared.eventually("the topic is deleted", [&]() -> Status {
+        TRY(cluster.admin.delete_topic(link::kLate));
+        return TRY(cluster.partitions()).contains({link::kLate, 0})
+                   ? fail(Errc::busy, "it is still listed")
+                   : Status{};
+    }));
+    cluster.late_topic.acknowledge(cluster.world.now());
+    return {};
 }
 
 Status prepare(Cluster& origin) {
@@ -286,7 +286,7 @@ Status elect_uncleanly(Restores& restores, Cluster& origin) {
     origin.site.restart_clients();  // their sequence numbers no longer fit
     work(origin, 0, 5'000);
     TRY(origin.heal());
-    TRY(origin.await_backup());
+    TRY(origin.await_backup(true));
     return lose_and_restore(restores, origin);
 }
 
@@ -298,7 +298,10 @@ Status clone_disks(Restores& restores, Cluster& origin) {
     work(origin, 0, 3'000);
     Cluster& clone = restores.add_cluster("clone", {.brokers = origin.site.broker_count(),
                                                     .interval = draw_interval(world.random())});
-    clone.become_clone_of(origin);
+    for (const std::string& server : origin.site.servers()) {
+        world.crash(server, CrashKind::power);
+    }
+    clone.become_clone_of(origin, false);
     for (const Cluster* cluster : {&origin, &clone}) {
         for (const std::string& server : cluster->site.servers()) {
             world.start(server);
@@ -315,7 +318,7 @@ Status clone_disks(Restores& restores, Cluster& origin) {
     (stopped == &origin ? clone : origin).destroy();
     world.run_for(1s);
     TRY(stopped->insist(command_of(BackupAction::resume)));
-    TRY(stopped->await_backup());
+    TRY(stopped->await_backup(true));
     stopped->destroy();
     return restores.restore_every_cut(origin);
 }

@@ -6,6 +6,8 @@
 namespace millrace::sim::backup {
 
 Duration draw_interval(Random& random);
+Status create_late_topic(Cluster& cluster);
+Status delete_late_topic(Cluster& cluster);
 // Creates the topics and starts the clients. Each of the others is the rest of a run.
 Status prepare(Cluster& origin);
 
@@ -17,5 +19,7 @@ Status purge_topic(Restores& restores, Cluster& origin);
 Status restore_twice(Restores& restores, Cluster& origin);
 Status elect_uncleanly(Restores& restores, Cluster& origin);
 Status clone_disks(Restores& restores, Cluster& origin);
+// This one prepares the cluster itself.
+Status suffer_accidents(Restores& restores, Cluster& origin);
 
 }  // namespace millrace::sim::backup

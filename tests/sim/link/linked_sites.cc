@@ -152,6 +152,9 @@ Status LinkedSites::heal() {
 }
 
 Status LinkedSites::calm_down() {
+    for (const std::string& server : x_source->site.servers()) {
+        x_world.correct_clock(server);
+    }
     const Instant calm = x_world.now() + kPauseMax;
     TRY(heal());
     x_world.run_for(std::max(calm - x_world.now(), Duration{}));

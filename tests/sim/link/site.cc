@@ -25,6 +25,7 @@ ConfigSource draw_site_settings(Random& random, const std::string& coordinator, 
 Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count,
            const std::map<std::string, std::string>& own_settings)
     : x_world(world),
+      x_journals(journals),
       x_name(std::move(name)),
       x_broker_count(broker_count),
       x_servers{x_name + "-zk"},
@@ -41,18 +42,24 @@ Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t
     world.add_machine(x_servers[0], options, coordinator_program(coordinator));
     options.may_end = broker_may_end;
     options.tears_sectors = true;
-    ConfigSource settings = draw_site_settings(world.random(), x_servers[0], broker_count);
-    replace_settings(settings, own_settings);
+    x_settings = draw_site_settings(world.random(), x_servers[0], broker_count);
+    replace_settings(x_settings, own_settings);
     for (std::int32_t id = 1; id <= broker_count; ++id) {
         x_servers.push_back(broker(id));
-        world.add_machine(broker(id), options,
-                          broker_program(settings, id, broker(id), x_replica_checks, journals,
-                                         world.situations(), 0));
+        world.add_machine(broker(id), options, nullptr);
+        configure(id, {});
         journals.watch(broker(id));
     }
     for (const std::string& server : x_servers) {
         world.start(server);
     }
+}
+
+void Site::configure(std::int32_t id, const std::map<std::string, std::string>& changes) {
+    ConfigSource settings = x_settings;
+    replace_settings(settings, changes);
+    x_world.install(broker(id), broker_program(settings, id, broker(id), x_replica_checks,
+                                               x_journals, x_world.situations(), 0));
 }
 
 void Site::start_clients() {

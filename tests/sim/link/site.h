@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/config.h"
 #include "tests/sim/checks/journal_checks.h"
 #include "tests/sim/checks/removal_checks.h"
 #include "tests/sim/kafka_workload.h"
@@ -86,6 +87,9 @@ class Site {
     Site(World& world, JournalChecks& journals, std::string name, std::int16_t broker_count,
          const std::map<std::string, std::string>& own_settings = {});
 
+    // From its next start on, the broker has the settings of the site with these changes.
+    void configure(std::int32_t id, const std::map<std::string, std::string>& changes);
+
     void start_clients();
     void start_client(const std::string& client, MakeProgram program);
     // They forget their producer ids and their unfinished batches.
@@ -104,6 +108,8 @@ class Site {
 
  private:
     World& x_world;
+    JournalChecks& x_journals;
+    ConfigSource x_settings;
     std::string x_name;
     std::int16_t x_broker_count;
     std::vector<std::string> x_servers;

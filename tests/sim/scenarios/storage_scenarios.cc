@@ -129,7 +129,9 @@ class RetentionScenario : public WatchedScenario {
     }
     void heal() override {
         WatchedScenario::heal();
+        x_world.correct_clock("coordinator");
         for (const std::string broker : kStorageBrokers) {
+            x_world.correct_clock(broker);
             for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
                 x_starts_at_healing[{broker, partition}] = start_of(broker, partition);
             }

@@ -155,6 +155,11 @@ Status check_bucket(TieredCluster& cluster) {
     for (const std::string& key : foreign_keys(cluster)) {
         needed[key] = kForeignBytes.size();
     }
+    for (const auto& [key, bytes] : cluster.bucket.objects) {
+        if (cluster.is_tiered && key.contains("/writers/")) {
+            needed[key] = 0;
+        }
+    }
     std::set<std::string> topics;
     for (const auto& history : cluster.history.partitions()) {
         TRY(check_disks(cluster, *history));

@@ -66,15 +66,11 @@ void BucketWorld::take_store_down() {
     ++x_fault_count;
 }
 
-void BucketWorld::end_faults(const link::Site& site, const std::string& clock) {
+void BucketWorld::end_faults(const link::Site& site) {
     store_faults.chances.clear();
     store_faults.choose = nullptr;
     for (const std::string& server : servers_with(site)) {
-        // The store refuses a broker whose clock is off.
-        const std::int64_t off = world.wall_millis(server) - world.wall_millis(clock);
-        if (std::abs(off) > 5'000) {
-            world.jump_clock(server, -off);
-        }
+        world.correct_clock(server);
     }
     for (; x_healed < x_schedules.size(); ++x_healed) {
         x_schedules[x_healed].heal();

@@ -34,8 +34,8 @@ class BucketWorld {
     // These last until end_faults.
     void draw_store_faults();
     void take_store_down();
-    // Starts all servers of the site, and sets their clocks by that of the other machine.
-    void end_faults(const link::Site& site, const std::string& clock);
+    // Starts all servers of the site, and corrects their clocks.
+    void end_faults(const link::Site& site);
 
     bool has_planned_faults() const { return x_healed < x_schedules.size(); }
     std::size_t faults() const { return x_fault_count; }

@@ -138,7 +138,7 @@ Status TieredCluster::heal() {
             world.crash(server, CrashKind::process);
         }
     }
-    end_faults(site, "operator");
+    end_faults(site);
     return eventually("all replicas are in sync", [this]() -> Status {
         TRY(admin.partitions(true));
         return {};
