@@ -170,6 +170,10 @@ Result<HistoryPlan> plan_history(const HistoryView& view, const HistoryInput& in
         memory = *input.memory;
         plan.restore = judge_restore(stored, memory);
     }
+    if (input.behind_bucket && plan.restore == HistoryPlan::Restore::none) {
+        plan.restore = HistoryPlan::Restore::found;
+        memory.highest.next_producer_id += *input.behind_bucket;
+    }
     const bool is_restore = plan.restore == HistoryPlan::Restore::found;
     HighestNumbers& highest = memory.highest;
     const bool has_kept_ids = !is_restore && stored.next_producer_id >= highest.next_producer_id;

@@ -46,6 +46,9 @@ struct HistoryInput {
     std::optional<std::int32_t> raise_above;
     // The write in the file of each entry of log.dirs, or 0 if it has no such file.
     std::vector<std::int64_t> stored = {};
+    // Set if the bucket has shown a restore. So many more producer ids are skipped, because an
+    // earlier restore of the same copy has taken the usual step.
+    std::optional<std::int64_t> behind_bucket = std::nullopt;
 };
 
 struct HistoryPlan {

@@ -38,7 +38,7 @@ struct Surroundings {
     // Takes an ISR to the controller, whose answer goes to isr_answered.
     std::function<void(const Partition&, const IsrProposal&)> propose = nullptr;
     std::shared_ptr<Statistics> statistics = std::make_shared<Statistics>();
-    // Whether a leader with an empty log must not serve yet, because a bucket may have its records.
+    // Whether a new leader must not serve yet, because a bucket may have later records.
     std::function<bool(const Partition&)> awaits_bucket = nullptr;
     std::shared_ptr<Hold> hold = std::make_shared<Hold>();
     events::Sink events = {};
@@ -83,13 +83,16 @@ class Partition {
     kafka::ErrorCode check_leader(std::int32_t client_epoch) const;
     // The same for a client that may read followers too.
     kafka::ErrorCode check_replica(std::int32_t client_epoch) const;
+    // Whether a new leader still waits for the comparison of its log with the bucket.
+    bool awaits_bucket() const;
+    bool was_held_for_bucket() const { return x_awaits_bucket; }  // when that was last asked
 
     // Appends and calls then, after it has returned, when the append may be acknowledged or cannot be any more. On an error of the
     // append itself then is dropped and the result says why.
     log::AppendResult append(const log::LeaderAppend& append, Acks acks, Leader::Answer then);
     // For the leader of a mirror: appends what a link has fetched, with checksums that were verified.
     log::AppendResult append_copied(BytesView records, const SharedBytes& owner);
-    // For the leader of a mirror: appends a batch of the cut-over, which append would refuse.
+    // Appends a batch of a mirror's cut-over, or a lost marker, which append would refuse.
     log::AppendResult append_seal(BytesView batch);
     // For the leader of a mirror whose log was cut: forgets how far its followers had come.
     void lead_anew();
@@ -196,6 +199,7 @@ class Partition {
     std::unique_ptr<DivergentTail> x_tail;
     Instant x_needed_until{};
     bool x_has_fresh_watermark = false;
+    mutable bool x_awaits_bucket = false;
     bool x_is_handing_over = false;
     bool x_is_deferred = false;  // it decides when the hold ends
     std::int64_t x_follower_lag = 0;

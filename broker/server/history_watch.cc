@@ -204,7 +204,8 @@ void HistoryWatch::begin_round() {
                           .memory = x_memory,
                           .seen = x_in_logs,
                           .raise_above = x_raise_above,
-                          .stored = x_files.stored_writes()};
+                          .stored = x_files.stored_writes(),
+                          .behind_bucket = x_behind_bucket};
     for (const controller::CachedTopic& topic : x_metadata.topics() | std::views::values) {
         for (const controller::CachedPartition& partition : topic.partitions | std::views::values) {
             note_epoch(input.seen.leader_epoch, partition.leader_epoch);
@@ -279,6 +280,10 @@ void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
     if (std::exchange(x_memory, plan.memory) != plan.memory) {
         x_files.store(plan.memory);
     }
+    if (plan.restore != HistoryPlan::Restore::none || x_restored_floor > 0) {
+        x_behind_bucket.reset();
+        x_restored_floor = plan.floors.leader_epoch;
+    }
     if (x_raise_above == round.input.raise_above) {
         x_raise_above.reset();
     }
@@ -343,6 +348,20 @@ void HistoryWatch::end_round() {
 void HistoryWatch::raise_epochs_above(std::int32_t epoch) {
     x_raise_above = std::max(x_raise_above.value_or(0), epoch);
     changed();
+}
+
+std::int32_t HistoryWatch::follow_bucket(std::int32_t epoch) {
+    constexpr std::int64_t kSkippedIdsMax = 1'000 * controller::kProducerIdStep;
+    if (epoch < x_restored_floor) {
+        return x_restored_floor;
+    }
+    if (x_restored_floor > 0) {
+        raise_epochs_above(epoch);
+    } else if (!x_behind_bucket) {
+        x_behind_bucket = x_loop.random().between(0, kSkippedIdsMax);
+        changed();
+    }
+    return 0;
 }
 
 bool HistoryWatch::admits(const replica::Partition& partition, replica::EpochGate::Offer offer) {

@@ -47,6 +47,9 @@ class HistoryWatch {
     void remember(std::function<void(bool)> then);
     // Raises the floor of all leader epochs above this one, and deposes the controller.
     void raise_epochs_above(std::int32_t epoch);
+    // The bucket is ahead of the coordinators, and has this leader epoch. That counts as a restore,
+    // unless this process has seen one. Returns the floor of leader epochs, or 0 until it is raised.
+    std::int32_t follow_bucket(std::int32_t epoch);
     // Runs a last round, and calls then when the session is no longer needed.
     void finish(std::function<void()> then);
     // Calls then when no file is being written.
@@ -80,6 +83,8 @@ class HistoryWatch {
     std::optional<controller::BrokerMemory> x_memory;
     controller::HighestNumbers x_in_logs;  // at the start
     std::optional<std::int32_t> x_raise_above;
+    std::optional<std::int64_t> x_behind_bucket;  // see HistoryInput
+    std::int32_t x_restored_floor = 0;            // 0 until this process has seen a restore
 
     bool x_is_attached = false;
     bool x_is_finishing = false;

@@ -261,6 +261,17 @@ Status restore_tier_mark(LogParts& log, const SegmentCensus& census, LoadHints& 
     return log.tier().write_mark(mark);
 }
 
+// If more than the mark is missing, only the head of a tiered partition knows its start.
+void note_guessed_start(LogParts& log, const SegmentCensus& census, const LoadHints& hints) {
+    const std::int64_t first = log.segments().begin()->first;
+    const std::vector<EpochStart>& epochs = log.epochs().entries();
+    const std::int64_t least =
+        std::max(hints.log_start_offset, epochs.empty() ? 0 : epochs.front().start_offset);
+    if (!log.tier().is_marked() && least < first && (!census.list || census.list->is_tiered)) {
+        log.tier().guess() = GuessedStart{first, least, epochs};
+    }
+}
+
 // No checksum covers the stored start, and all replicas would delete up to it. The first leader epoch
 // has the same offset, and its write begins as soon as the start rises.
 void confirm_start(const LogParts& log, LoadHints& hints) {
@@ -305,6 +316,7 @@ Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
     log.durability().note_unsynced(
         {.parent = !hints.clean && !log.topic_id() && !has_records(log)});
     if (!log.segments().all().empty()) {
+        note_guessed_start(log, census, hints);
         return load_segments(log, hints, content, random);
     }
     TRY(start_segment(log, hints.log_start_offset));

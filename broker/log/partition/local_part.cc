@@ -1,12 +1,14 @@
 #include "broker/log/partition/local_part.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "broker/events/event.h"
 #include "broker/log/files/file_writer.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/log_retention.h"
+#include "lib/base/log.h"
 
 namespace millrace::broker::log {
 namespace {
@@ -110,11 +112,13 @@ bool has_local_excess(const PartitionLog& log) {
     return count_local_excess(log.parts(), log.ends().active_segment) > 0;
 }
 
-Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
+std::int64_t droppable_end(const PartitionLog& log, std::int64_t uploaded_end,
+                           std::size_t segments_max) {
     LogParts& parts = log.parts();
     const SegmentSet& segments = parts.segments();
+    std::int64_t end = segments.begin()->first;
     if (!may_change_segments(parts)) {
-        return false;
+        return end;
     }
     // A mirror compares its last batch with the source's whenever it connects.
     if (log.config().mirror != MirrorRole::none) {
@@ -123,17 +127,29 @@ Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
     const std::int64_t bound =
         std::min({uploaded_end, log.last_stable_offset(), log.durability().replaceable_end(),
                   segments.active().base_offset()});
-    auto kept =
-        std::next(segments.begin(), static_cast<std::ptrdiff_t>(count_local_excess(parts, bound)));
-    // A restart and a truncation rebuild the state of the producers from the first snapshot.
-    while (kept != segments.begin() && !(parts.producers().snapshots().contains(kept->first) &&
-                                         log.durability().is_synced_snapshot(kept->first))) {
-        --kept;
+    const std::size_t excess = count_local_excess(parts, bound);
+    auto kept = segments.begin();
+    for (std::size_t count = 1; count <= excess; ++count) {
+        ++kept;
+        // A restart and a truncation rebuild the state of the producers from the first snapshot.
+        if (parts.producers().snapshots().contains(kept->first) &&
+            log.durability().is_synced_snapshot(kept->first)) {
+            end = kept->first;
+            if (count >= segments_max) {
+                break;
+            }
+        }
     }
-    if (kept == segments.begin()) {
+    return end;
+}
+
+Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
+    LogParts& parts = log.parts();
+    const SegmentSet& segments = parts.segments();
+    const std::int64_t first = droppable_end(log, uploaded_end, SIZE_MAX);
+    if (first == segments.begin()->first) {
         return false;
     }
-    const std::int64_t first = kept->first;
     parts.context().events.emit({kLocalRetention, events::of_partition(log.partition()),
                                  "segments are deleted from this disk; the bucket has them",
                                  fmt::format("below offset {}", first),
@@ -170,6 +186,31 @@ Status start_above_remote(PartitionLog& log, RemoteBase base) {
                                            .producers = std::move(producers),
                                            .write_files = write_base});
     return started ? started : parts.life().take_offline(started.error());
+}
+
+bool has_guessed_start(const PartitionLog& log) {
+    return log.parts().tier().guess().has_value();
+}
+
+Status settle_guessed_start(PartitionLog& log, std::int64_t remote_start, std::int64_t remote_end) {
+    LogParts& parts = log.parts();
+    const auto guess = std::exchange(parts.tier().guess(), std::nullopt);
+    const std::int64_t first = log.ends().first_segment;
+    if (!guess || guess->offset != first || log.log_start_offset() != first ||
+        remote_start >= first || remote_end < first) {
+        return {};
+    }
+    const std::int64_t start = std::max(guess->least, remote_start);
+    log_warning("log", "{} is missing; the log begins at offset {}, in the bucket",
+                parts.path_of(kTierMarkFile), start);
+    parts.segments().set_start(start);
+    for (const EpochStart& entry : guess->epochs | std::views::reverse) {
+        parts.epochs().amend(entry);
+    }
+    parts.epochs().truncate_start(start);
+    log.durability().save_epochs();
+    const Status marked = parts.tier().write_mark({start, first});
+    return marked ? marked : parts.life().take_offline(marked.error());
 }
 
 bool is_marked_as_tiered(const PartitionLog& log) {

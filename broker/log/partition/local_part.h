@@ -29,6 +29,9 @@ void prepare_local_retention(PartitionLog& log, std::function<void(const Status&
 Result<bool> roll_for_upload(PartitionLog& log);
 // Whether local retention would drop a segment if it were uploaded.
 bool has_local_excess(const PartitionLog& log);
+// Where the disk would begin after drop_uploaded, if that stopped after about so many segments.
+std::int64_t droppable_end(const PartitionLog& log, std::int64_t uploaded_end,
+                           std::size_t segments_max);
 // Applies local retention to the segments that the bucket holds. Returns whether it has dropped one.
 Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end);
 
@@ -42,6 +45,11 @@ struct RemoteBase {
 // Drops all records, and leaves a log that has only a remote part. After a crash the log is either
 // that, or empty. Errors: malformed (the snapshot), busy, and those of the disk.
 Status start_above_remote(PartitionLog& log, RemoteBase base);
+
+// Whether the log begins at its first segment only because the files that know better are missing.
+bool has_guessed_start(const PartitionLog& log);
+// Lowers such a start if the bucket has the records before it. Errors: those of the disk.
+Status settle_guessed_start(PartitionLog& log, std::int64_t remote_start, std::int64_t remote_end);
 
 bool is_marked_as_tiered(const PartitionLog& log);
 // For a log without a remote part. then is called when the mark is gone from the disk.

@@ -66,6 +66,9 @@ Bytes encode_head(const Head& head) {
     stored["lost_start"] = head.lost_start;
     stored["lost_end"] = head.lost_end;
     stored["returned"] = head.returned;
+    if (head.unchecked_epoch >= 0) {
+        stored["unchecked_epoch"] = head.unchecked_epoch;
+    }
     return to_bytes(stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
@@ -90,6 +93,9 @@ Result<Head> decode_head(BytesView bytes) {
               .lost_end = fields.count("lost_end")};
     for (const nlohmann::json& id : fields.at("returned")) {
         head.returned.insert(static_cast<std::int32_t>(fields.number(id, 0, INT32_MAX)));
+    }
+    if (const nlohmann::json& epoch = fields.at("unchecked_epoch"); !epoch.is_null()) {
+        head.unchecked_epoch = static_cast<std::int32_t>(fields.number(epoch, 0, INT32_MAX));
     }
     if (!fields.ok() || !fields.at("has_manifest").is_boolean() ||
         !fields.at("returned").is_array()) {

@@ -42,8 +42,16 @@ bool have_all_returned(const Head& head, std::span<const std::int32_t> replicas)
                                [&](std::int32_t id) { return head.returned.contains(id); });
 }
 
+std::int64_t unchecked_start(const Head& head, const log::LeaderEpochs& epochs) {
+    const auto first = std::ranges::lower_bound(epochs.entries(), head.unchecked_epoch, {},
+                                                &log::EpochStart::epoch);
+    return head.unchecked_epoch < 0 || first == epochs.entries().end() ? INT64_MAX
+                                                                       : first->start_offset;
+}
+
 bool fits_log(const Head& head, const log::LeaderEpochs& epochs, std::int64_t high_watermark) {
     return head.figures.segments > 0 && head.figures.end <= high_watermark &&
+           head.figures.end <= unchecked_start(head, epochs) &&
            epochs.epoch_at(head.figures.end - 1) == head.figures.last_epoch;
 }
 

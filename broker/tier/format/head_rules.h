@@ -25,6 +25,8 @@ Status apply_commit(Head& head, const Commit& commit);
 // Notes that a replica needs nothing of the bucket. Errors: conflict (the head is gone).
 Status note_returned(Head& head, std::int32_t broker_id);
 bool have_all_returned(const Head& head, std::span<const std::int32_t> replicas);
+// From this offset on, equal leader epochs do not show that the bucket has the records of this log.
+std::int64_t unchecked_start(const Head& head, const log::LeaderEpochs& epochs);
 // Whether the head ends with committed records of this log.
 bool fits_log(const Head& head, const log::LeaderEpochs& epochs, std::int64_t high_watermark);
 // The manifest from which a new leader goes on, given the highest stamp among those in the bucket.

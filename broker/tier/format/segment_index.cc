@@ -64,6 +64,28 @@ Status check_block(const Block& block, BytesView bytes) {
                             block.size, block.position));
 }
 
+bool contradicts(BytesView block, std::span<const log::BatchHeader> batches) {
+    const auto is_as_written = [](const log::BatchHeader& batch) {
+        return batch.record_count > batch.last_offset_delta &&
+               (batch.attributes & log::kDeleteHorizonBit) == 0;
+    };
+    while (const auto stored = log::parse_batch_header(block)) {
+        block = block.subspan(stored->size);
+        const auto own = std::ranges::upper_bound(batches, stored->base_offset, {},
+                                                  &log::BatchHeader::next_offset);
+        if (own == batches.end() || own->base_offset > stored->last_offset() || own->magic < 2 ||
+            stored->magic < 2) {
+            continue;
+        }
+        if (own->base_offset != stored->base_offset ||
+            own->last_offset() != stored->last_offset() ||
+            (is_as_written(*own) && is_as_written(*stored) && own->crc != stored->crc)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 Bytes encode_index(const Stamp& stamp, const SegmentIndex& index) {
     wire::Writer out = begin_envelope(kIndexMagic, stamp);
     out.uint32(static_cast<std::uint32_t>(index.blocks.size()));

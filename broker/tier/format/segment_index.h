@@ -39,6 +39,9 @@ struct SegmentIndex {
 
 // Errors: malformed.
 Status check_block(const Block& block, BytesView bytes);
+// Whether a checked block has other records than these ascending batches at the same offsets. What
+// compaction may have removed from one side is no difference.
+bool contradicts(BytesView block, std::span<const log::BatchHeader> batches);
 
 Bytes encode_index(const Stamp& stamp, const SegmentIndex& index);
 // The state is a producer snapshot in Kafka's format.

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "broker/tier/format/head_rules.h"
+#include "broker/tier/service/survey.h"
 
 namespace millrace::broker::tier {
 
@@ -102,6 +103,10 @@ bool Catalog::head_fits(const log::PartitionLog& log) const {
     return x_head && bucket::fits_log(*x_head, log.epochs(), log.high_watermark());
 }
 
+std::int64_t Catalog::checked_end(const log::PartitionLog& log) const {
+    return std::max(bucket::unchecked_start(*x_head, log.epochs()), log.local_start_offset());
+}
+
 Job<std::optional<bucket::RemoteSegment>> Catalog::choose_base(const bucket::Lineage& lineage,
                                                                std::int64_t local_start) {
     const auto is_whole = [](const bucket::RemoteSegment& segment) { return !segment.is_cut; };
@@ -128,8 +133,15 @@ Job<Shared<bucket::Manifest>> Catalog::manifest() {
     if (x_kept != nullptr && x_kept->stamp == x_head->committed) {
         co_return x_kept;
     }
-    const auto stored = CO_TRY(co_await x_context.cache.manifest(x_prefix, x_head->committed));
-    note_origins(*stored);
+    const bool is_copy = x_context.writers.is_copy();
+    auto stored = co_await x_context.cache.manifest(
+        x_prefix, is_copy && x_borrowed ? *x_borrowed : x_head->committed);
+    if (is_copy && is_lost(stored)) {
+        x_borrowed = CO_TRY(co_await find_latest_manifest(*this));
+        stored =
+            co_await x_context.cache.manifest(x_prefix, x_borrowed.value_or(x_head->committed));
+    }
+    note_origins(*CO_TRY(stored));
     co_return stored;
 }
 
@@ -137,7 +149,8 @@ Job<LogInBucket> Catalog::find_log(std::int64_t needed_end) {
     LogInBucket found{CO_TRY(co_await manifest())};
     const log::PartitionLog& own = *CO_TRY(log());
     found.lineage = &bucket::best_lineage(*found.manifest, own.epochs(), own.log_end_offset());
-    found.end = bucket::agreed_end(*found.lineage, own.epochs(), own.log_end_offset());
+    found.end = std::min(bucket::agreed_end(*found.lineage, own.epochs(), own.log_end_offset()),
+                         checked_end(own));
     raise_start(std::min(found.lineage->start, own.local_start_offset()));
     if (found.end < needed_end) {
         co_return fail(Errc::not_found,

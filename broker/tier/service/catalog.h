@@ -24,6 +24,20 @@ struct SegmentRun {
     bucket::SegmentSpan segments = {};
 };
 
+// What a replica has found, for the duties of the leader on the same broker.
+struct Findings {
+    // The object at this offset cannot be repaired, and the disk has the records from there on.
+    std::optional<std::int64_t> unusable_from = std::nullopt;
+    bool has_repaired = false;
+    bool lacks_room = false;  // for the records that are to come back
+};
+
+// Whether a read has failed because its object is missing or altered.
+template <class T>
+bool is_lost(const Result<T>& read) {
+    return !read && (read.error().code == Errc::not_found || read.error().code == Errc::malformed);
+}
+
 class Catalog {
  public:
     Catalog(TierContext& context, PartitionKey key, std::shared_ptr<Counters> counters);
@@ -32,6 +46,11 @@ class Catalog {
     const PartitionKey& key() const { return x_key; }
     const std::string& prefix() const { return x_prefix; }
     Counters& counters() const { return *x_counters; }
+    Findings& findings() { return x_findings; }
+    // Tiering goes on after it was switched off, while the remote part does not fit on the disk.
+    bool goes_on_tiering(const log::PartitionLog& log) const {
+        return log.config().is_tiered() || (x_findings.lacks_room && !log.config().cleanup_compact);
+    }
     // Where a segment or a page lies. Those of a restored partition may belong to another cluster.
     std::string prefix_of(const bucket::Stamp& stamp) const;
     const bucket::Origins& origins() const { return x_origins; }
@@ -76,6 +95,8 @@ class Catalog {
                                                           std::int64_t local_start);
     // Whether the known head ends with records of this log.
     bool head_fits(const log::PartitionLog& log) const;
+    // Up to this offset, leader epochs suffice to compare the log with the bucket.
+    std::int64_t checked_end(const log::PartitionLog& log) const;
     // The live segments of a page; none if it is null.
     Job<SegmentRun> segments_of(const bucket::PageEntry* page);
 
@@ -87,6 +108,8 @@ class Catalog {
     std::optional<bucket::Head> x_head;
     Shared<bucket::Manifest> x_kept;
     bucket::Origins x_origins;
+    std::optional<bucket::Stamp> x_borrowed;  // the manifest of its original that a copy reads
+    Findings x_findings;
 };
 
 }  // namespace millrace::broker::tier

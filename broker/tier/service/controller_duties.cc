@@ -8,6 +8,7 @@
 #include "broker/cluster/node_feature.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "broker/tier/service/tier_context.h"
 #include "lib/base/limited_log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -58,7 +59,7 @@ void ControllerDuties::tick() {
         x_due = x_services.loop.now() +
                 std::min(interval, status ? kControllerPassEvery : kControllerRetry);
         const std::string before = std::exchange(x_problem, status ? "" : status.error().message);
-        if (!status && before != x_problem) {
+        if (!status && status.error().code != Errc::conflict && before != x_problem) {
             log_limited(LogLevel::error, "tier", x_services.loop.now(), "{}", x_problem);
         }
     });
@@ -88,7 +89,7 @@ Job<> ControllerDuties::pass() {
 
 Job<> ControllerDuties::raise_level() {
     const auto& topics = x_services.metadata.topics();
-    if (x_store == nullptr || x_services.features.has(kafka::Feature::tier) ||
+    if (x_context == nullptr || x_services.features.has(kafka::Feature::tier) ||
         std::ranges::none_of(topics,
                              [this](const auto& topic) { return is_tiered(topic.first); })) {
         co_return {};
@@ -121,13 +122,14 @@ Job<> ControllerDuties::forget_topic(kafka::Uuid id) {
 
 // A token may not outlive the objects before it, so each round lists from the beginning.
 Job<> ControllerDuties::purge(kafka::Uuid id) {
-    if (x_store == nullptr) {
+    if (x_context == nullptr) {
         co_return fail(Errc::invalid_argument, "the controller has no millrace.bucket.url");
     }
     const std::string prefix = bucket::topic_prefix(x_services.cluster_id, id);
     std::size_t count = 0;
     for (std::string token;;) {
-        auto page = CO_TRY(co_await x_store->list(prefix, token));
+        CO_TRY(x_context->writers.may_remove());
+        auto page = CO_TRY(co_await x_context->store.list(prefix, token));
         if (page.objects.empty() && page.next.empty()) {
             break;
         }
@@ -148,7 +150,7 @@ Job<> ControllerDuties::remove_objects(kafka::Uuid id, object_store::Listing pag
         const std::string partition = object.key.substr(0, object.key.find('/', topic_length) + 1);
         const auto name = bucket::parse_key(partition, object.key);
         if (name && name->kind == bucket::ObjectKind::upload) {
-            CO_TRY(co_await x_store->remove(partition, {*name}));
+            CO_TRY(co_await x_context->store.remove(partition, {*name}));
         } else if (keys.size() < object_store::kRemovedAtOnceMax) {
             keys.push_back(object.key);
         }
@@ -156,7 +158,8 @@ Job<> ControllerDuties::remove_objects(kafka::Uuid id, object_store::Listing pag
     if (keys.empty()) {
         co_return {};
     }
-    co_return co_await Future<>([&](const auto& done) { x_store->store().remove(keys, done); });
+    co_return co_await Future<>(
+        [&](const auto& done) { x_context->store.store().remove(keys, done); });
 }
 
 void ControllerDuties::report(kafka::Dependents& out) const {

@@ -19,11 +19,13 @@ using jobs::Job;
 // Runs on the controller. Errors: unsupported.
 Future<> raise_feature(api::Cluster& cluster, kafka::Feature feature, std::int16_t level);
 
+struct TierContext;
+
 class ControllerDuties {
  public:
-    // The store is null on a broker without a bucket.
-    ControllerDuties(api::Services& services, HeadStore& heads, StoreAccess* store)
-        : x_services(services), x_heads(heads), x_store(store) {}
+    // The context is null on a broker without a bucket.
+    ControllerDuties(api::Services& services, HeadStore& heads, TierContext* context)
+        : x_services(services), x_heads(heads), x_context(context) {}
 
     // Does nothing unless this broker is the controller.
     void tick();
@@ -40,7 +42,7 @@ class ControllerDuties {
 
     api::Services& x_services;
     HeadStore& x_heads;
-    StoreAccess* x_store;
+    TierContext* x_context;
     Instant x_due{};
     std::map<kafka::Uuid, Instant> x_deleted_since;
     std::string x_problem;

@@ -105,6 +105,23 @@ Job<> HeadStore::remove(PartitionKey key, bucket::Stamp owner) {
     co_return co_await x_znodes.write(Znodes::Ops(1, zk::DeleteOp{path, node->stat.version}));
 }
 
+Job<bucket::Roll> HeadStore::read_roll() {
+    CO_TRY(co_await x_znodes.sync());
+    const Znodes::Node node = CO_TRY(co_await x_znodes.get(std::string(kTier)));
+    co_return bucket::decode_roll(server::data_of(node));
+}
+
+Job<bucket::Roll> HeadStore::update_roll(std::function<void(bucket::Roll&)> edit) {
+    bucket::Roll roll;
+    const auto change = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        const bucket::Roll stored = roll = bucket::decode_roll(server::data_of(node));
+        edit(roll);
+        return roll == stored ? Znodes::Ops() : server::put(kTier, node, bucket::encode_roll(roll));
+    };
+    CO_TRY(co_await x_znodes.change(std::string(kTier), change));
+    co_return roll;
+}
+
 Job<> HeadStore::remove_empty_topic(kafka::Uuid id) {
     const Znodes znodes = x_znodes.as_controller();
     co_return co_await znodes.remove(topic_path(id));

@@ -9,6 +9,7 @@
 
 #include "broker/cluster/znodes.h"
 #include "broker/tier/format/head.h"
+#include "broker/tier/format/roll_call.h"
 #include "broker/tier/format/store_access.h"
 #include "lib/jobs/turns.h"
 #include "lib/kafka/ids.h"
@@ -49,6 +50,10 @@ class HeadStore {
     Job<bucket::Head> update(PartitionKey key, Edit edit);
     // Errors: also conflict, if the head has another owner.
     Job<> remove(PartitionKey key, bucket::Stamp owner);
+
+    // It has all that any broker had written before the call.
+    Job<bucket::Roll> read_roll();
+    Job<bucket::Roll> update_roll(std::function<void(bucket::Roll&)> edit);
 
     // Only the controller can do these two. The first does nothing if one partition has a head.
     Job<> remove_empty_topic(kafka::Uuid id);

@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "broker/log/partition/local_part.h"
+#include "broker/log/partition/log_retention.h"
 #include "broker/tier/format/head_rules.h"
+#include "broker/tier/service/catch_up.h"
 #include "broker/tier/service/segment_upload.h"
 #include "lib/base/log.h"
 
@@ -33,10 +35,9 @@ void keep_higher_start(bucket::Manifest& manifest, const log::PartitionLog& log)
     }
 }
 
-bucket::Expiry expiry_of(const log::PartitionLog& log, WallTime now) {
-    const log::LogConfig& config = log.config();
-    const bool deletes = config.cleanup_delete && !config.is_retention_held;
-    return {now.millis, deletes ? config.retention_ms : -1, deletes ? config.retention_bytes : -1};
+bucket::Expiry expiry_of(log::PartitionLog& log) {
+    const log::RetentionLimits limits = log::renew_retention_limits(log);
+    return {limits.now_millis, limits.retention_ms, limits.retention_bytes};
 }
 
 void keep_first_error(Status& first, Status next) {
@@ -46,7 +47,6 @@ void keep_first_error(Status& first, Status next) {
 }
 
 using events::Weight;
-constexpr events::Kind kLeadsEmpty{"tier_log_lost", "tier", LogLevel::warning, Weight::loss};
 constexpr events::Kind kRemoteSetAside{"tier_records_set_aside", "tier", LogLevel::warning,
                                        Weight::loss};
 constexpr events::Kind kBucketLeft{"tier_ended", "tier", LogLevel::info, Weight::audit};
@@ -70,10 +70,19 @@ bool LeaderDuties::is_urgent(const log::PartitionLog& log) const {
         return true;
     }
     const bucket::Lineage& lineage = x_ledger.manifest()->current;
-    return next_upload(log, lineage) ||
+    return next_upload(log, lineage) || x_ledger.collection_due() <= x_catalog.context().now() ||
            (!log.config().is_retention_held &&
-            (bucket::has_segment_below(lineage, log.log_start_offset()) ||
-             x_ledger.collection_due() <= x_catalog.context().now()));
+            bucket::has_segment_below(lineage, log.log_start_offset()));
+}
+
+Job<> LeaderDuties::open() {
+    if (!x_ledger.is_open()) {
+        x_followed_generation.reset();
+    }
+    CO_TRY(co_await x_ledger.open());
+    CO_TRY(co_await follow_log());
+    CO_TRY(x_catalog.context().may_upload());
+    co_return co_await x_ledger.note_checked();
 }
 
 Job<> LeaderDuties::pass() {
@@ -87,12 +96,20 @@ Job<> LeaderDuties::pass() {
     if (x_is_closed) {
         co_return {};
     }
-    if (const Status opened = co_await x_ledger.open(); !opened) {
-        expire_without_store();
-        co_return opened;
+    if (const Status opened = co_await open(); !opened) {
+        if (const Errc code = opened.error().code; code != Errc::conflict && code != Errc::busy) {
+            x_open_error = code;
+            expire_without_store();
+        }
+        co_return awaits_bucket(*CO_TRY(x_ledger.led_log()))
+            ? with_context(
+                  "it is not served, because the bucket has later records. Make the bucket readable, or elect a replica that has them",
+                  opened)
+            : opened;
     }
-    CO_TRY(co_await continue_from_bucket());
-    CO_TRY(co_await follow_log());
+    if (std::exchange(x_catalog.findings().has_repaired, false)) {
+        x_ledger.survey_soon(false);
+    }
     x_pass_result = co_await apply_retention();
     const bool is_held = CO_TRY(x_ledger.led_log())->config().is_retention_held;
     if (!is_held) {
@@ -101,7 +118,7 @@ Job<> LeaderDuties::pass() {
     if (x_ledger.is_open()) {
         keep_first_error(x_pass_result, co_await upload());
     }
-    if (x_ledger.is_open() && !is_held) {
+    if (x_ledger.is_open()) {
         keep_first_error(x_pass_result, co_await x_ledger.collect());
     }
     if (x_ledger.is_open() && !is_held) {
@@ -113,66 +130,60 @@ Job<> LeaderDuties::pass() {
 // Once all of the remote part has expired, the retention of the local segments takes over.
 void LeaderDuties::expire_without_store() const {
     const auto log = x_ledger.led_log();
-    if (!log || !x_catalog.head_fits(**log)) {
+    if (!log || !x_catalog.head_fits(**log) || x_open_error == Errc::already_exists) {
         return;
     }
-    const bucket::Expiry expiry = expiry_of(**log, x_catalog.context().runtime.loop.wall_now());
+    const bucket::Expiry expiry = expiry_of(**log);
     if (expiry.is_too_old(x_catalog.head()->newest_millis)) {
         x_catalog.raise_start(x_catalog.head()->figures.end, retention_cause(expiry));
     }
 }
 
-bool LeaderDuties::awaits_bucket() const {
+// A store that is down stops no producer, unless the head says that the log is behind.
+bool LeaderDuties::awaits_bucket(const log::PartitionLog& log) const {
+    if (x_is_closed || x_has_caught_up || x_ledger.is_log_ahead()) {
+        return false;
+    }
     const auto& head = x_catalog.head();
-    return !x_is_closed && (!head || head->owner.epoch != x_leader_epoch || head->figures.end > 0);
+    const bool is_empty = log.log_end_offset() == 0;
+    if (!head || head->owner.epoch != x_leader_epoch) {
+        return is_empty || !x_open_error;
+    }
+    if (head->figures.end > log.log_end_offset()) {
+        return is_empty || x_open_error != Errc::not_found;
+    }
+    return !x_open_error && !x_catalog.context().writers.is_store_silent();
 }
 
-// A leader whose disk was replaced goes on behind the bucket, and not at offset 0. A mirror gets
-// its records from its source again.
-Job<> LeaderDuties::continue_from_bucket() {
-    const Shared<bucket::Manifest> manifest = x_ledger.manifest();
-    const bucket::Lineage& lineage = manifest->current;
-    if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
-        log.log_end_offset() > 0 || lineage.end() == 0 ||
-        (log.config().mirror != log::MirrorRole::none &&
-         log.config().mirror != log::MirrorRole::restoring)) {
-        co_return {};
-    }
-    CO_TRY(co_await x_catalog.rely_on_bucket());
-    log::RemoteBase base{lineage.start, lineage.start, {}, log::encode_producer_snapshot({})};
-    if (const auto last = CO_TRY(co_await x_catalog.choose_base(lineage, lineage.end()))) {
-        base = {lineage.start, last->end_offset, lineage.epochs,
-                CO_TRY(co_await x_catalog.context().cache.state(x_catalog.place_of(*last)))};
-    }
-    log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
-    if (log.log_end_offset() > 0) {
-        co_return {};
-    }
-    const std::int64_t end = base.end;
-    CO_TRY(log::start_above_remote(log, std::move(base)));
-    log.set_high_watermark(end);
-    const bool is_restored = log.config().mirror == log::MirrorRole::restoring;
-    if (!is_restored) {
-        log.begin_leader_epoch(x_leader_epoch);
-    }
-    CO_TRY(x_catalog.partition())->lead_anew();
-    if (is_restored) {
-        co_return {};
-    }
-    x_catalog.emit(kLeadsEmpty, "records that were never uploaded are lost",
-                   fmt::format("the log continues at offset {}, after those in the bucket", end),
-                   "this broker leads with an empty log");
-    co_return {};
-}
-
-// After an unclean election or the cut of a mirror, the bucket may have records that this log lacks.
+// The bucket may have records that this log lacks. A log that is only behind takes them, and one
+// that has others, or a mirror that was cut, sets them aside.
 Job<> LeaderDuties::follow_log() {
-    const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
-    const std::uint64_t generation = log.generation();
+    const log::PartitionLog& before = *CO_TRY(x_ledger.led_log());
+    const std::uint64_t generation = before.generation();
     const Shared<bucket::Manifest> manifest = x_ledger.manifest();
     const bucket::Lineage& best =
-        bucket::best_lineage(*manifest, log.epochs(), log.log_end_offset());
-    const std::int64_t agreed = bucket::agreed_end(best, log.epochs(), log.log_end_offset());
+        bucket::best_lineage(*manifest, before.epochs(), before.log_end_offset());
+    const std::int64_t by_epochs =
+        bucket::agreed_end(best, before.epochs(), before.log_end_offset());
+    std::int64_t agreed = by_epochs;
+    const bool is_new = x_followed_generation != generation;
+    if (is_new) {
+        agreed = CO_TRY(co_await confirm_agreement(x_catalog, best, agreed));
+    }
+    if (&best == &manifest->current) {
+        if (CO_TRY(co_await continue_from_bucket(x_catalog, x_ledger, agreed))) {
+            co_return co_await follow_log();
+        }
+    }
+    const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
+    if (is_new) {
+        CO_TRY(abort_orphaned_transactions(x_catalog, x_ledger, best.empty() ? 0 : agreed));
+    }
+    x_has_caught_up = true;
+    if (const auto unusable = std::exchange(x_catalog.findings().unusable_from, std::nullopt);
+        unusable && !is_new) {
+        agreed = std::min(agreed, std::max(*unusable, log.local_start_offset()));
+    }
     // Earlier leaders have deleted what lies below the start of the lineage.
     std::int64_t start = best.empty() || agreed <= best.start
                              ? std::min(best.start, log.local_start_offset())
@@ -188,14 +199,15 @@ Job<> LeaderDuties::follow_log() {
         co_return fail(Errc::conflict, "the high watermark is still below the start of the log");
     }
     if (&best != &manifest->current || (!best.empty() && agreed < best.end())) {
-        CO_TRY(co_await switch_lineage(manifest, best, agreed));
+        CO_TRY(co_await switch_lineage(manifest, best, agreed, agreed < by_epochs));
     }
     x_followed_generation = generation;
     co_return {};
 }
 
+// A refuted lineage has the epochs of this log without its records, so it never counts again.
 Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const bucket::Lineage& best,
-                                   std::int64_t agreed) {
+                                   std::int64_t agreed, bool is_refuted) {
     const bool is_mirror = CO_TRY(x_ledger.led_log())->config().mirror != log::MirrorRole::none;
     bucket::Manifest next{.current = best};
     const SegmentRun page =
@@ -205,7 +217,7 @@ Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const buck
         const bool has_nothing = &lineage == &manifest->current && lineage.empty();
         if (!has_nothing && (&lineage != &best || agreed < best.end())) {
             next.set_aside.push_back(lineage);
-            next.set_aside.back().may_return &= !is_mirror;
+            next.set_aside.back().may_return &= !is_mirror && !(is_refuted && &lineage == &best);
         }
     };
     std::ranges::for_each(manifest->set_aside, set_aside);
@@ -219,7 +231,9 @@ Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const buck
         kRemoteSetAside, "records in the bucket are set aside there until retention passes them",
         fmt::format("it had records up to offset {}, and this log shares them up to {}",
                     manifest->current.end(), agreed),
-        "the leader lacks them, as after an unclean election or the truncation of a mirror");
+        is_refuted
+            ? "objects are lost or have other records, so the leader uploads its own again"
+            : "the leader lacks them, as after an unclean election or the truncation of a mirror");
     co_return {};
 }
 
@@ -228,7 +242,7 @@ Job<> LeaderDuties::apply_retention() {
     const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
     const Shared<bucket::Manifest> manifest = x_ledger.manifest();
     const bucket::Lineage& lineage = manifest->current;
-    bucket::Expiry expiry = expiry_of(log, x_catalog.context().runtime.loop.wall_now());
+    bucket::Expiry expiry = expiry_of(*CO_TRY(x_ledger.led_log()));
     expiry.bytes_left = lineage.bytes() + log::tail_from(log, lineage.end()).bytes;
     std::int64_t start = lineage.start;
     const auto take = [&](const bucket::Extent& extent) {
@@ -281,7 +295,7 @@ Job<> LeaderDuties::trim_lineage(bucket::Lineage& lineage, std::int64_t start,
 Job<> LeaderDuties::trim() {
     const log::PartitionLog& log = *CO_TRY(x_ledger.led_log());
     const std::int64_t start = log.log_start_offset();
-    const bucket::Expiry expiry = expiry_of(log, x_catalog.context().runtime.loop.wall_now());
+    const bucket::Expiry expiry = expiry_of(*CO_TRY(x_ledger.led_log()));
     const auto is_over = [&](const bucket::Lineage& lineage) {
         return lineage.end() <= start || (lineage.empty() && !lineage.may_return);
     };
@@ -334,7 +348,7 @@ Status LeaderDuties::check_no_gap() const {
 std::optional<log::SegmentFacts> LeaderDuties::next_upload(const log::PartitionLog& log,
                                                            const bucket::Lineage& lineage) const {
     const std::int64_t offset = pending_offset(log, lineage);
-    const bool may_upload = log.config().is_tiered() && !log.config().is_copy_disabled &&
+    const bool may_upload = x_catalog.goes_on_tiering(log) && !log.config().is_copy_disabled &&
                             log.config().mirror != log::MirrorRole::closed &&
                             x_catalog.context().may_tier() && has_followed_cut(log) &&
                             offset >= log.log_start_offset();

@@ -19,16 +19,18 @@ class LeaderDuties {
     // The first error of the pass that is running. Each further part may wait for the store again.
     const Status& pass_result() const { return x_pass_result; }
     bool has_followed_cut(const log::PartitionLog& log) const;
-    // Whether an empty log must not serve yet, because the bucket may hold earlier records.
-    bool awaits_bucket() const;
+    // Whether the log must not serve yet, because the bucket may hold later records.
+    bool awaits_bucket(const log::PartitionLog& log) const;
+    void doubt() { x_ledger.survey_soon(true); }
     const std::string& loss() const { return x_ledger.loss(); }
+    const std::string& collection_problem() const { return x_ledger.collection_problem(); }
 
  private:
     void expire_without_store() const;
-    Job<> continue_from_bucket();
+    Job<> open();
     Job<> follow_log();
     Job<> switch_lineage(Shared<bucket::Manifest> manifest, const bucket::Lineage& best,
-                         std::int64_t agreed);
+                         std::int64_t agreed, bool is_refuted);
     Job<> apply_retention();
     Job<> trim();
     Job<> trim_lineage(bucket::Lineage& lineage, std::int64_t start, Ledger::Names& garbage);
@@ -43,6 +45,8 @@ class LeaderDuties {
     Ledger x_ledger;
     std::int32_t x_leader_epoch;
     Status x_pass_result;
+    std::optional<Errc> x_open_error;
+    bool x_has_caught_up = false;
     std::optional<std::uint64_t> x_followed_generation;  // of the log that the manifest fits
     bool x_is_closed = false;                            // the partition has no head any more
 };

@@ -10,7 +10,6 @@
 namespace millrace::broker::tier {
 namespace {
 
-constexpr std::size_t kGarbageKeptMax = 4096;  // a sweep finds the rest
 // Without a reason, the objects are listed after so many deletion delays: six hours by default.
 constexpr int kDelaysBetweenSweeps = 360;
 constexpr int kLossRecheckDelays = 5;
@@ -50,6 +49,22 @@ void Ledger::expect_orphans() {
     }
 }
 
+void Ledger::survey_soon(bool doubts_manifest) {
+    x_doubts_manifest |= doubts_manifest;
+    x_sweep_due = x_catalog.context().now();
+}
+
+Job<> Ledger::note_checked() {
+    if (x_catalog.head()->unchecked_epoch < 0) {
+        co_return {};
+    }
+    const auto edit = [this](bucket::Head& head) -> Status {
+        head.unchecked_epoch = -1;
+        return head.owner == x_owner ? Status() : taken_over();
+    };
+    co_return co_await x_catalog.update_head(edit);
+}
+
 Job<> Ledger::claim() {
     TierContext& context = x_catalog.context();
     x_sweep_due =
@@ -58,6 +73,10 @@ Job<> Ledger::claim() {
         TRY(led_log());
         if (head.owner != bucket::Stamp()) {
             expect_orphans();
+        }
+        if (head.unchecked_epoch < 0 && head.owner.epoch < x_leader_epoch &&
+            TRY(x_catalog.partition())->was_held_for_bucket()) {
+            head.unchecked_epoch = x_leader_epoch;
         }
         context.stamp_number =
             std::max({context.stamp_number, head.owner.number, head.committed.number});
@@ -75,17 +94,23 @@ Job<Shared<bucket::Manifest>> Ledger::rebuild_manifest(Error loss) {
     const std::int64_t start = std::max(head.figures.start, CO_TRY(led_log())->log_start_offset());
     const auto rebuilt = CO_TRY(co_await rebuild_lineage(x_catalog, start));
     const log::PartitionLog& log = *CO_TRY(led_log());
-    // The next sweep deletes what the lineage lacks, so no replica may need any of that.
-    const std::int64_t needed =
-        std::max(log.local_start_offset(), log.log_end_offset() == 0
-                                               ? head.figures.end
-                                               : std::min(head.figures.end, log.log_end_offset()));
+    // One broker with a wrong URL must not take the partition to another bucket.
+    const bool has_rest = log.log_end_offset() >= head.figures.end &&
+                          (head.url == url || start >= head.figures.end ||
+                           x_catalog.context().writers.share_bucket(
+                               CO_TRY(x_catalog.partition())->leadership().replicas));
+    // A later sweep deletes what the lineage lacks, so this disk must have that.
+    const std::int64_t uploaded = log.log_end_offset() == 0
+                                      ? head.figures.end
+                                      : std::min(head.figures.end, log.log_end_offset());
+    const std::int64_t needed = std::max(log.local_start_offset(), has_rest ? 0 : uploaded);
     if (rebuilt && rebuilt->end() >= needed) {
+        x_former_end = uploaded;
         log_warning("tier", "{}: {}; the manifest is built again from {} segments", name,
                     loss.message, rebuilt->segment_count());
         co_return std::make_shared<const bucket::Manifest>(bucket::Manifest{.current = *rebuilt});
     }
-    if (!rebuilt && head.url == url && !log.has_remote_part()) {
+    if (!rebuilt && (has_rest || head.url == url) && !log.has_remote_part()) {
         log_warning("tier",
                     "{}: {}; the bucket has no segment either, and the log is uploaded again", name,
                     loss.message);
@@ -102,33 +127,67 @@ Job<Shared<bucket::Manifest>> Ledger::rebuild_manifest(Error loss) {
                         : fmt::format("; they were written to {}", head.url)));
 }
 
-// A higher manifest may be that of a clone, which has used the same leader epochs for other records.
-// While leaders delete nothing, a log that reaches back to the head's manifest needs no later one.
-// Null if the bucket has to tell.
-Job<Shared<bucket::Manifest>> Ledger::manifest_of_head() {
-    const bucket::Head head = *x_catalog.head();
+// A crash within a commit leaves a manifest that the head does not know. But a leader writes the head
+// before its first object, and deletes a manifest only after the head has named a later one.
+Job<> Ledger::check_for_restore(bucket::Stamp latest) {
+    constexpr Duration kDeposedWithin = 30s;
+    TierContext& context = x_catalog.context();
+    if (latest.epoch <= x_leader_epoch) {
+        const auto own = co_await x_catalog.manifest();
+        if (own || own.error().code == Errc::malformed) {
+            co_return {};
+        }
+        if (!is_lost(own)) {
+            co_return fail(own.error());
+        }
+    }
+    // Unlike a read, a write cannot miss a successor.
+    const auto edit = [this](const bucket::Head& head) -> Status {
+        return head.owner == x_owner ? Status() : taken_over();
+    };
+    CO_TRY(co_await x_catalog.update_head(edit));
+    // A head that was deleted fences nobody, so this broker may be a former leader.
+    if (x_catalog.head()->committed == bucket::Stamp() && !context.writers.is_behind()) {
+        x_outranked_at = x_outranked_at.value_or(context.now());
+        if (context.now() - *x_outranked_at < kDeposedWithin) {
+            co_return taken_over();
+        }
+    }
+    co_return context.writers.admit_behind(x_leader_epoch, latest.epoch);
+}
+
+// A later manifest may be that of a copy, which has used the same leader epochs for other records.
+// If it lacks the last segment of the head's manifest, a log that reaches that one stays with it.
+Job<Shared<bucket::Manifest>> Ledger::prefer_own_history(Shared<bucket::Manifest> later) {
+    const auto found = co_await x_catalog.manifest();
+    if (is_lost(found)) {
+        co_return later;
+    }
+    bucket::Manifest own = *CO_TRY(found);
     const log::PartitionLog& log = *CO_TRY(led_log());
-    const bool reaches_head = !log.has_remote_part() ||
-                              (head.has_manifest && head.figures.end >= log.local_start_offset());
-    if (!x_catalog.context().leaves_deletions_to_backup() || log.log_end_offset() == 0 ||
-        !reaches_head) {
-        co_return nullptr;
+    if (own.current.recent.empty() || later->current.start >= own.current.end() ||
+        bucket::agreed_end(own.current, log.epochs(), log.log_end_offset()) <
+            std::max<std::int64_t>(log.local_start_offset(), 1)) {
+        co_return later;
     }
-    auto found = co_await x_catalog.manifest();
-    if (!found &&
-        (found.error().code == Errc::not_found || found.error().code == Errc::malformed)) {
-        co_return nullptr;
+    const SegmentRun run =
+        CO_TRY(co_await x_catalog.segments_at(later->current, own.current.end() - 1));
+    if (!run.segments.empty() && run.segments.front() == own.current.recent.back()) {
+        co_return later;
     }
-    co_return found;
+    own.stamp = {};
+    own.set_aside.push_back(later->current);
+    own.set_aside.back().may_return = false;
+    co_return std::make_shared<const bucket::Manifest>(std::move(own));
 }
 
 Job<Shared<bucket::Manifest>> Ledger::find_manifest() {
-    if (auto own = CO_TRY(co_await manifest_of_head())) {
-        co_return own;
-    }
     TierContext& context = x_catalog.context();
     const bucket::Head head = *x_catalog.head();
     const auto latest = CO_TRY(co_await find_latest_manifest(x_catalog));
+    if (latest > head.committed) {
+        CO_TRY(co_await check_for_restore(*latest));
+    }
     if (latest && latest->epoch > x_leader_epoch) {
         co_return taken_over();
     }
@@ -141,14 +200,14 @@ Job<Shared<bucket::Manifest>> Ledger::find_manifest() {
     }
     context.stamp_number = std::max(context.stamp_number, stamp->number);
     const auto found = co_await context.cache.manifest(x_catalog.prefix(), *stamp);
-    if (!found &&
-        (found.error().code == Errc::not_found || found.error().code == Errc::malformed)) {
+    if (is_lost(found)) {
         co_return co_await rebuild_manifest(found.error());
     }
-    if (found) {
-        x_catalog.note_origins(**found);
+    x_catalog.note_origins(*CO_TRY(found));
+    if (head.has_manifest && *stamp != head.committed) {
+        co_return co_await prefer_own_history(*found);
     }
-    if (!found || head.has_manifest || CO_TRY(led_log())->has_remote_part()) {
+    if (head.has_manifest || CO_TRY(led_log())->has_remote_part()) {
         co_return found;
     }
     // It may be a late write from before tiering was switched off and its objects were deleted.
@@ -172,9 +231,12 @@ Job<> Ledger::open() {
         co_return {};
     }
     x_catalog.keep(nullptr);
+    x_collector.withdraw();  // the manifest that is found may need those objects
     CO_TRY(co_await claim());
+    CO_TRY(co_await x_catalog.context().writers.admit(x_leader_epoch));
     const jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
     const auto found = CO_TRY(co_await find_manifest());
+    x_is_log_ahead = found->current.end() <= CO_TRY(led_log())->log_end_offset();
     const bucket::Head& head = *x_catalog.head();
     const bool is_nothing =
         found->stamp == bucket::Stamp() && found->current.empty() && found->set_aside.empty();
@@ -191,9 +253,9 @@ Job<> Ledger::note_loss(const Survey& survey) {
     x_loss = survey.lost_count == 0
                  ? ""
                  : fmt::format(
-                       "{} objects are missing or have a wrong size, such as {}; restore "
-                       "them, or delete the records below offset {}. Until then replicas "
-                       "keep what they have of them",
+                       "{} objects are missing or have a wrong size, such as {}. Those that a "
+                       "disk has are uploaded again; restore the others, or delete the records "
+                       "below offset {}",
                        survey.lost_count, bucket::key_of(x_catalog.prefix(), survey.first_lost),
                        survey.lost_end);
     if (x_catalog.head()->lost_start == survey.lost_start &&
@@ -222,6 +284,7 @@ Job<> Ledger::write_head(bucket::Stamp stamp, Shared<bucket::Manifest> manifest)
 
 Job<> Ledger::write_manifest(bucket::Manifest next, Names garbage) {
     TierContext& context = x_catalog.context();
+    CO_TRY(context.writers.may_write());
     while (next.current.recent.size() > bucket::kSegmentsPerPage) {
         const bucket::Stamp stamp = new_stamp();
         Bytes page = bucket::encode_page(
@@ -243,12 +306,7 @@ Job<> Ledger::write_manifest(bucket::Manifest next, Names garbage) {
         garbage.push_back(x_catalog.head()->manifest_name());
     }
     CO_TRY(co_await write_head(stored->stamp, stored));
-    if (x_garbage_count + garbage.size() > kGarbageKeptMax) {
-        expect_orphans();
-    } else if (!garbage.empty()) {
-        x_garbage_count += garbage.size();
-        x_garbage.push_back({context.now() + context.settings.delete_delay, std::move(garbage)});
-    }
+    x_collector.add(garbage, context.settings.delete_delay);
     co_return {};
 }
 
@@ -267,36 +325,37 @@ Job<> Ledger::commit_nothing() {
 }
 
 Instant Ledger::collection_due() const {
-    return x_garbage.empty() ? x_sweep_due : std::min(x_sweep_due, x_garbage.front().due);
+    return x_has_removal_news ? Instant() : x_sweep_due;
+}
+
+void Ledger::emptied(bool has_left_out) {
+    x_has_removal_news = true;
+    if (has_left_out) {
+        expect_orphans();
+    }
 }
 
 Job<> Ledger::remove(Names names) {
+    const jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().removals.take());
+    if (!is_open() || CO_TRY(led_log())->config().is_retention_held) {
+        co_return fail(Errc::conflict, "deletions are held");
+    }
     if (x_catalog.context().leaves_deletions_to_backup()) {
         co_return {};
     }
+    CO_TRY(x_catalog.context().writers.may_remove());
     Counters& counters = x_catalog.counters();
     counters.delete_requests += names.size();
     const Status removed =
         co_await x_catalog.context().store.remove(x_catalog.prefix(), std::move(names));
+    x_has_removal_news |= !removed;
     counters.delete_errors += removed ? 0 : 1;
     co_return removed;
 }
 
 Job<> Ledger::collect() {
     TierContext& context = x_catalog.context();
-    if (collection_due() > context.now()) {
-        co_return {};
-    }
-    const jobs::Turns::Turn turn = CO_TRY(co_await context.errands.take());
-    Names names;
-    std::ptrdiff_t due = 0;
-    for (; due < std::ssize(x_garbage) && x_garbage.begin()[due].due <= context.now(); ++due) {
-        const Names& more = x_garbage.begin()[due].names;
-        names.insert(names.end(), more.begin(), more.end());
-    }
-    CO_TRY(co_await remove(names));
-    x_garbage.erase(x_garbage.begin(), x_garbage.begin() + due);
-    x_garbage_count -= names.size();
+    x_has_removal_news = false;
     if (x_sweep_due > context.now()) {
         co_return {};
     }
@@ -308,7 +367,31 @@ Job<> Ledger::collect() {
         co_return {};
     }
     const jobs::Turns::Turn sweeping = CO_TRY(co_await context.sweeps.take());
-    co_return co_await sweep();
+    const jobs::Turns::Turn turn = CO_TRY(co_await context.errands.take());
+    const Status swept = co_await sweep();
+    if (!swept && swept.error().code == Errc::conflict) {
+        co_return swept;
+    }
+    x_sweep_problem = swept ? "" : swept.error().message;
+    if (!swept) {
+        x_sweep_due =
+            context.now() + std::clamp<Duration>(context.settings.task_interval, 250ms, 30s);
+    }
+    co_return {};
+}
+
+Job<> Ledger::replace_pages(Error loss) {
+    const Shared<bucket::Manifest> former = manifest();
+    x_collector.withdraw();
+    expect_orphans();
+    bucket::Manifest next = *CO_TRY(co_await rebuild_manifest(std::move(loss)));
+    for (const bucket::Lineage& lineage : former->set_aside) {
+        if (const Status pages = co_await check_pages(x_catalog, lineage); !is_lost(pages)) {
+            CO_TRY(pages);
+            next.set_aside.push_back(lineage);
+        }
+    }
+    co_return co_await write_manifest(std::move(next), {});
 }
 
 Job<> Ledger::sweep() {
@@ -319,21 +402,27 @@ Job<> Ledger::sweep() {
         co_return taken_over();
     }
     const Shared<bucket::Manifest> current = manifest();
+    const Status pages = co_await check_pages(x_catalog, current->current);
+    if (is_lost(pages)) {
+        co_return co_await replace_pages(pages.error());
+    }
+    CO_TRY(pages);
     Survey survey =
         CO_TRY(co_await survey_objects(x_catalog, current, x_catalog.head()->committed));
     CO_TRY(co_await note_loss(survey));
-    for (const Garbage& waiting : x_garbage) {
-        std::erase_if(survey.unneeded, [&](const auto& name) {
-            return std::ranges::count(waiting.names, name) > 0;
-        });
-    }
+    survey.lacks_manifest |=
+        std::exchange(x_doubts_manifest, false) && x_catalog.head()->has_manifest;
     // The head of a partition that has left the bucket stays until the backup has removed its objects.
     const bool is_backed_up = context.leaves_deletions_to_backup();
     if (is_backed_up && !survey.unneeded.empty() && !x_catalog.head()->has_manifest) {
         x_orphans_settled = context.now() + time_between_sweeps(context.settings) / kBackupRechecks;
     }
-    CO_TRY(co_await remove(std::move(survey.unneeded)));
-    x_expects_orphans = (survey.has_more_unneeded && !is_backed_up) || began < x_orphans_settled;
+    if (!is_backed_up &&
+        (current->current.end() >= x_former_end || !x_catalog.head()->has_manifest)) {
+        x_collector.add(survey.unneeded, x_orphans_settled - context.now(),
+                        survey.has_more_unneeded);
+    }
+    x_expects_orphans = began < x_orphans_settled;
     x_sweep_due = x_expects_orphans ? x_orphans_settled
                                     : context.now() + time_between_sweeps(context.settings);
     if (survey.lost_count > 0) {
@@ -359,7 +448,8 @@ Job<> Ledger::sweep() {
 }
 
 bool Ledger::is_clean() const {
-    return is_open() && !x_catalog.head()->has_manifest && !x_expects_orphans && x_garbage.empty();
+    return is_open() && !x_catalog.head()->has_manifest && !x_expects_orphans &&
+           x_collector.is_empty();
 }
 
 Job<> Ledger::close() {

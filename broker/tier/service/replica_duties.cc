@@ -5,6 +5,7 @@
 #include "broker/log/partition/local_part.h"
 #include "broker/log/partition/returned_segment.h"
 #include "broker/tier/format/head_rules.h"
+#include "broker/tier/service/segment_export.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::tier {
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::size_t kBlocksDownloadedAhead = 12;
 constexpr Duration kReliefInterval = 2s;
+constexpr int kIntervalsBetweenRepairs = 10;
 
 std::unexpected<Error> no_head() {
     return fail(Errc::conflict, "the partition has no manifest yet");
@@ -30,11 +32,12 @@ bool ReplicaDuties::is_urgent(const log::PartitionLog& log) const {
     const bool can_make_room =
         log.config().is_tiered() && x_catalog.context().now() >= x_next_relief &&
         log.gate().space()->level() != log::SpaceLevel::ample && log::has_local_excess(log);
-    return x_wanted_start || can_make_room ||
+    return x_wanted_start || x_has_more_to_drop || can_make_room ||
            (!log.config().is_tiered() && (!x_has_left || log::is_marked_as_tiered(log)));
 }
 
 Job<> ReplicaDuties::pass() {
+    x_has_more_to_drop = false;
     if (const auto wanted = std::exchange(x_wanted_start, std::nullopt)) {
         Counters& counters = x_catalog.counters();
         const Status started = co_await start_from_bucket(*wanted);
@@ -42,12 +45,68 @@ Job<> ReplicaDuties::pass() {
         CO_TRY(with_context("cannot begin from the bucket", started));
     }
     if (!CO_TRY(x_catalog.log())->config().is_tiered()) {
-        co_return co_await leave_bucket();
+        const Status left = co_await leave_bucket();
+        x_catalog.findings().lacks_room = !left && left.error().code == Errc::disk_full;
+        if (x_catalog.goes_on_tiering(*CO_TRY(x_catalog.log()))) {
+            CO_TRY(co_await apply_local_retention());
+        }
+        co_return left;
     }
+    x_catalog.findings().lacks_room = false;
     x_has_left = false;
     x_room.reset();
     x_next_relief = x_catalog.context().now() + kReliefInterval;
-    co_return co_await apply_local_retention();
+    const Status repaired = co_await repair_objects();
+    CO_TRY(co_await apply_local_retention());
+    co_return repaired;
+}
+
+Job<> ReplicaDuties::settle_start() {
+    if (!log::has_guessed_start(*CO_TRY(x_catalog.log()))) {
+        co_return {};
+    }
+    CO_TRY(co_await x_catalog.read_head());
+    const bucket::Head& head = *x_catalog.head();
+    const bool relies = head.figures.segments > 0 &&
+                        !head.returned.contains(x_catalog.context().services.broker_id);
+    co_return log::settle_guessed_start(*CO_TRY(x_catalog.log()), head.figures.start,
+                                        relies ? head.figures.end : 0);
+}
+
+// The range is narrowed to what the disk and the head's manifest share. A leader uploads under new
+// names what it cannot repair.
+Job<SecuredRange> ReplicaDuties::secure(CheckedRange range) {
+    const auto manifest = CO_TRY(co_await x_catalog.manifest());
+    const log::PartitionLog& log = *CO_TRY(x_catalog.log());
+    range.first = std::max(range.first, log.local_start_offset());
+    range.end =
+        std::min({range.end, log.high_watermark(), x_catalog.checked_end(log),
+                  bucket::agreed_end(manifest->current, log.epochs(), log.log_end_offset())});
+    SecuredRange secured = CO_TRY(co_await secure_objects(x_catalog, manifest->current, range));
+    const replica::Partition& partition = *CO_TRY(x_catalog.partition());
+    if ((secured.obstacle == Likeness::lost || secured.obstacle == Likeness::different) &&
+        partition.leads() && !partition.log().config().is_copy_disabled) {
+        x_catalog.findings().unusable_from = secured.end;
+        secured.problem = fail(Errc::conflict, "the leader is about to upload its records again");
+    }
+    co_return secured;
+}
+
+// A loss that no disk can repair lasts, and must not cost a comparison in every pass.
+Job<> ReplicaDuties::repair_objects() {
+    TierContext& context = x_catalog.context();
+    const auto& head = x_catalog.head();
+    if (!head || context.now() < x_next_repair ||
+        (!x_is_doubted && head->lost_end <= CO_TRY(x_catalog.log())->local_start_offset())) {
+        co_return {};
+    }
+    x_next_repair = context.now() + kIntervalsBetweenRepairs * context.settings.task_interval;
+    CO_TRY(co_await x_catalog.read_head());
+    const CheckedRange range =
+        std::exchange(x_is_doubted, false)
+            ? CheckedRange{0, log::kNoLimit, Depth::all}
+            : CheckedRange{head->lost_start, head->lost_end, Depth::last_block};
+    co_return CO_TRY(co_await secure(range)).problem;
 }
 
 // The leader may not have made the manifest fit its log yet. The next fetch then finds the
@@ -57,8 +116,12 @@ Job<> ReplicaDuties::start_from_bucket(WantedStart wanted) {
     const auto manifest = CO_TRY(co_await x_catalog.manifest());
     const bucket::Lineage& lineage = manifest->current;
     const auto base = CO_TRY(co_await x_catalog.choose_base(lineage, wanted.local_start));
-    if (!base) {
+    if (!base || base->end_offset > x_catalog.head()->figures.end) {
         co_return no_head();
+    }
+    if (const SecuredRange own = CO_TRY(co_await secure({0, log::kNoLimit, Depth::all_if_small}));
+        own.obstacle != Likeness::different) {
+        CO_TRY(own.problem);
     }
     Bytes snapshot = CO_TRY(co_await x_catalog.context().cache.state(x_catalog.place_of(*base)));
     replica::Partition& partition = *CO_TRY(x_catalog.partition());
@@ -71,7 +134,6 @@ Job<> ReplicaDuties::start_from_bucket(WantedStart wanted) {
     log_info("tier", "{}: starts anew at offset {}; the bucket has the records from {} on",
              partition.id().to_string(), base->end_offset, start);
     ++x_catalog.counters().follower_starts;
-    x_has_read_bucket = true;
     co_return log::start_above_remote(
         partition.log(), {start, base->end_offset, lineage.epochs, std::move(snapshot)});
 }
@@ -91,21 +153,39 @@ Job<> ReplicaDuties::apply_local_retention() {
     if (!log::has_local_excess(*log)) {
         co_return {};
     }
+    co_return co_await drop_secured();
+}
+
+// Each step is short, so little time passes between the look at an object and the drop. The pass ends
+// after a while, because the uploads of a leader wait for it.
+Job<> ReplicaDuties::drop_secured() {
+    constexpr std::size_t kSmallSegmentsAtOnce = 8;
+    const Instant deadline = x_catalog.context().now() + kReliefInterval;
     CO_TRY(co_await x_catalog.rely_on_bucket());
-    if (x_catalog.head()->has_manifest && !x_has_read_bucket) {
-        CO_TRY(co_await x_catalog.manifest());
-        x_has_read_bucket = true;
-    }
-    for (bool has_dropped = true; has_dropped;) {
-        log = CO_TRY(x_catalog.log());
-        if (!x_catalog.head_fits(*log) || !log->config().is_tiered()) {
+    for (log::PartitionLog* log = CO_TRY(x_catalog.log()); x_catalog.head_fits(*log);
+         log = CO_TRY(x_catalog.log())) {
+        x_catalog.raise_start(x_catalog.head()->figures.start);
+        const std::int64_t end = log::droppable_end(
+            *log, x_catalog.head()->figures.end,
+            std::cmp_greater(log->config().segment_bytes, kPartBytes) ? 1 : kSmallSegmentsAtOnce);
+        if (end <= log->ends().first_segment) {
             break;
         }
-        const bucket::Head& head = *x_catalog.head();
-        x_catalog.raise_start(head.figures.start);
-        const bool has_lost_records = log->local_start_offset() < head.lost_end;
-        has_dropped =
-            CO_TRY(log::drop_uploaded(*log, has_lost_records ? head.lost_start : head.figures.end));
+        const std::uint64_t generation = log->generation();
+        const Depth depth = CO_TRY(x_catalog.partition())->leads() &&
+                                    log->gate().space()->level() == log::SpaceLevel::ample
+                                ? Depth::all
+                                : Depth::all_if_small;
+        const SecuredRange secured = CO_TRY(co_await secure({0, end, depth}));
+        log = CO_TRY(x_catalog.log());
+        if (log->generation() != generation || !x_catalog.goes_on_tiering(*log) ||
+            !CO_TRY(log::drop_uploaded(*log, secured.end)) || !secured.problem) {
+            co_return secured.problem;
+        }
+        x_has_more_to_drop = x_catalog.context().now() >= deadline;
+        if (x_has_more_to_drop) {
+            break;
+        }
         CO_TRY(
             co_await Future<>([&](const auto& done) { log::prepare_local_retention(*log, done); }));
     }

@@ -5,7 +5,7 @@
 // gives the bucket up only when the head lists all of them.
 #pragma once
 
-#include "broker/tier/service/catalog.h"
+#include "broker/tier/service/object_check.h"
 
 namespace millrace::broker::log {
 class ReturnedSegment;
@@ -22,6 +22,11 @@ class ReplicaDuties {
     // Whether a pass has something to do that should not wait for the next interval.
     bool is_urgent(const log::PartitionLog& log) const;
     Job<> pass();
+    // Takes the start of the log from the head, if missing files have hidden it. It comes before
+    // the duties of a leader, which would delete what lies below the start.
+    Job<> settle_start();
+    // A later pass compares all objects whose records the disk has.
+    void doubt() { x_is_doubted = true; }
 
  private:
     struct WantedStart {
@@ -32,6 +37,9 @@ class ReplicaDuties {
 
     Job<> start_from_bucket(WantedStart wanted);
     Job<> apply_local_retention();
+    Job<SecuredRange> secure(CheckedRange range);
+    Job<> repair_objects();
+    Job<> drop_secured();
     Job<> leave_bucket();
     Job<> bring_back_segment();
     Job<> download(std::shared_ptr<log::ReturnedSegment> into, bucket::RemoteSegment segment,
@@ -42,9 +50,11 @@ class ReplicaDuties {
     std::optional<WantedStart> x_wanted_start;
     std::optional<log::SpaceClaim> x_room;  // for all records that have yet to come back
     Instant x_next_relief{};                // of a disk that is short of room
-    Instant x_next_roll{};           // old timestamps would otherwise close a segment in every pass
-    bool x_has_read_bucket = false;  // so this broker's store is the one that the head means
-    bool x_has_left = false;         // the head has been told so, or there is none
+    Instant x_next_roll{};  // old timestamps would otherwise close a segment in every pass
+    Instant x_next_repair{};
+    bool x_is_doubted = false;
+    bool x_has_more_to_drop = false;
+    bool x_has_left = false;  // the head has been told so, or there is none
 };
 
 }  // namespace millrace::broker::tier

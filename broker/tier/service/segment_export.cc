@@ -18,19 +18,22 @@ SegmentExport::SegmentExport(Source source, const bucket::Stamp& stamp)
                 stamp},
       x_verified_end(x_source.first_offset) {}
 
-Result<log::Segment*> SegmentExport::find_segment(log::LogView& view) const {
+Status SegmentExport::check_unchanged(log::LogView& view) const {
     const log::SegmentSet& segments = view.segments();
     const auto at = segments.all().find(x_source.facts.base_offset);
-    if (segments.generation() != x_source.generation || at == segments.end() ||
-        at->second->size() != x_source.facts.size || segments.end_of(at) != x_segment.end_offset ||
+    const bool has_files = x_source.replaces ? segments.begin()->first <= x_segment.base_offset
+                                             : at != segments.end() &&
+                                                   at->second->size() == x_source.facts.size &&
+                                                   segments.end_of(at) == x_segment.end_offset;
+    if (segments.generation() != x_source.generation || !has_files ||
         (x_verified_end < x_segment.end_offset && x_verified_end < segments.start_offset())) {
         return fail(Errc::conflict, "the segment has changed during its upload");
     }
-    return at->second.get();
+    return {};
 }
 
 Result<bool> SegmentExport::read_state(log::LogView& view) {
-    TRY(find_segment(view));
+    TRY(check_unchanged(view));
     const auto producers = log::read_producer_snapshot(view.source().files, view.source().directory,
                                                        x_segment.end_offset);
     if (!producers) {
@@ -41,7 +44,7 @@ Result<bool> SegmentExport::read_state(log::LogView& view) {
 }
 
 Status SegmentExport::rebuild_state(log::LogView& view) {
-    TRY(find_segment(view));
+    TRY(check_unchanged(view));
     log::ProducerReplay producers(view, view.source().snapshots, false);
     TRY(producers.rebuild(x_segment.end_offset));
     if (producers.state().last_unread() >= view.segments().start_offset()) {
@@ -65,41 +68,66 @@ Status SegmentExport::check_end(const log::Segment& local) const {
                             x_segment.end_offset));
 }
 
-Status SegmentExport::verify_more(log::LogView& view) {
-    const log::Segment& local = *TRY(find_segment(view));
+Result<log::ReadResult> SegmentExport::verify_more(log::LogView& view) {
     log::ReadResult read = TRY(view.read({.offset = x_verified_end,
                                           .upper_bound = x_segment.end_offset,
                                           .max_bytes = bucket::kBlockBytes,
                                           .whole_batch_min = true,
                                           .always_check = true}));
     if (read.size == 0) {
-        TRY(check_end(local));
+        TRY(check_end(*view.segments().floor(x_verified_end)->second));
         x_verified_end = x_segment.end_offset;
-        return {};
-    }
-    if (x_index.blocks.empty()) {
-        x_first_position = read.position;
-    }
-    if (read.position != x_first_position + x_index.bytes()) {
-        return fail(Errc::conflict, "the segment has changed during its upload");
+        return read;
     }
     for (const auto& [header, position] : TRY(view.verify(read, true, SIZE_MAX))) {
         x_index.add_batch(header);
         x_segment.max_timestamp = std::max(x_segment.max_timestamp, header.max_timestamp);
         x_verified_end = header.next_offset();
     }
-    return {};
+    if (x_index.bytes() > x_source.facts.size) {
+        return fail(Errc::unsupported, "the disk has more records than the object had");
+    }
+    return read;
 }
 
-Status SegmentExport::write_trailer(log::LogView& view, const log::Segment& local) {
-    const auto aborted = TRY(log::read_sound_aborts(local, x_segment.end_offset));
-    if (!aborted) {
-        return fail(Errc::malformed, fmt::format("{} is damaged; a restart builds it again",
-                                                 local.path(log::kTxnIndexSuffix)));
+// Returns how much of the room it has filled. It reads on until batches overflow, or have ended.
+Result<std::size_t> SegmentExport::read_batches(log::LogView& view, std::span<std::byte> room) {
+    std::size_t size = std::min(room.size(), x_overflow.size());
+    if (size > 0) {
+        std::ranges::copy(x_overflow.view().first(size), room.data());
+        x_overflow = x_overflow.slice(size, x_overflow.size() - size);
     }
-    std::ranges::copy_if(*aborted, std::back_inserter(x_index.aborted), [&](const auto& entry) {
-        return entry.last_offset >= x_segment.base_offset;
-    });
+    while (x_overflow.empty() && x_verified_end < x_segment.end_offset) {
+        const log::ReadResult read = TRY(verify_more(view));
+        const auto here = room.subspan(size, std::min<std::size_t>(read.size, room.size() - size));
+        Bytes rest(read.size - here.size());
+        std::uint64_t position = read.position;
+        for (const std::span<std::byte> piece : {here, std::span<std::byte>(rest)}) {
+            if (!piece.empty() && TRY(read.file->read_at(position, piece)) != piece.size()) {
+                return fail(Errc::malformed, fmt::format("the segment at offset {} ends early",
+                                                         read.segment_base_offset));
+            }
+            position += piece.size();
+        }
+        size += here.size();
+        x_overflow = SharedBytes(std::move(rest));
+    }
+    return size;
+}
+
+Status SegmentExport::write_trailer(log::LogView& view) {
+    const log::SegmentSet& segments = view.segments();
+    for (auto at = segments.begin(); at != segments.end(); ++at) {
+        const auto aborted = TRY(log::read_sound_aborts(*at->second, segments.end_of(at)));
+        if (!aborted) {
+            return fail(Errc::malformed, fmt::format("{} is damaged; a restart builds it again",
+                                                     at->second->path(log::kTxnIndexSuffix)));
+        }
+        std::ranges::copy_if(*aborted, std::back_inserter(x_index.aborted), [&](const auto& entry) {
+            return entry.last_offset >= x_segment.base_offset &&
+                   entry.last_offset < x_segment.end_offset;
+        });
+    }
     Bytes trailer = bucket::encode_index(x_segment.stamp, x_index);
     const Bytes state = bucket::encode_state(x_segment.stamp, x_snapshot);
     x_segment.bytes = x_index.bytes();
@@ -115,6 +143,9 @@ Status SegmentExport::write_trailer(log::LogView& view, const log::Segment& loca
     bucket::append_segment(alone, x_segment, view.source().epochs);
     const Bytes label = bucket::encode_label(x_source.topic, alone);
     x_segment.label_bytes = static_cast<std::uint32_t>(label.size());
+    if (x_source.replaces && x_segment != *x_source.replaces) {
+        return fail(Errc::unsupported, "the disk does not yield the same object");
+    }
     trailer.insert(trailer.end(), state.begin(), state.end());
     trailer.insert(trailer.end(), label.begin(), label.end());
     x_trailer = SharedBytes(std::move(trailer));
@@ -123,25 +154,19 @@ Status SegmentExport::write_trailer(log::LogView& view, const log::Segment& loca
 }
 
 Result<SharedBytes> SegmentExport::next_part(log::LogView& view) {
-    const log::Segment& local = *TRY(find_segment(view));
-    while (x_verified_end < x_segment.end_offset &&
-           x_index.bytes() < x_exported_bytes + kPartBytes) {
-        TRY(verify_more(view));
-    }
-    std::size_t size = std::min<std::uint64_t>(kPartBytes, x_index.bytes() - x_exported_bytes);
+    TRY(check_unchanged(view));
+    const std::size_t room =
+        std::min<std::uint64_t>(kPartBytes, x_source.facts.size - x_exported_bytes);
     constexpr std::size_t kTrailerBytesUsual = 4096;
     const std::size_t trailer_bytes = x_trailer.size() + x_snapshot.size() + kTrailerBytesUsual +
                                       sizeof(bucket::Block) * x_index.blocks.size();
-    SharedBuffer part = runtime::pooled_buffer(std::min(kPartBytes, size + trailer_bytes));
+    SharedBuffer part = runtime::pooled_buffer(std::min(kPartBytes, room + trailer_bytes));
+    const std::size_t size = TRY(read_batches(view, {part.data(), room}));
     const std::span<std::byte> batches(part.data(), size);
-    if (size > 0 &&
-        TRY(local.log_file()->read_at(x_first_position + x_exported_bytes, batches)) != size) {
-        return fail(Errc::malformed, fmt::format("{} ends early", local.path(log::kLogSuffix)));
-    }
     x_index.add_bytes(x_exported_bytes, batches);
     x_exported_bytes += size;
     if (size < kPartBytes && !x_is_ended) {
-        TRY(write_trailer(view, local));
+        TRY(write_trailer(view));
     }
     const std::size_t added = std::min(kPartBytes - size, x_trailer.size());
     if (size + added > part.capacity()) {

@@ -1,4 +1,4 @@
-// Turns a local segment into the bytes of its object, one part after the other. Every batch is
+// Turns local records into the bytes of an object, one part after the other. Every batch is
 // verified first, so damage is never uploaded. All calls block, and run on a read thread.
 #pragma once
 
@@ -17,10 +17,13 @@ class SegmentExport {
  public:
     struct Source {
         std::string topic;
-        log::SegmentFacts facts;
+        log::SegmentFacts facts;        // its size limits the bytes of the batches
         std::int64_t first_offset = 0;  // the bucket has what the segment holds below it
         std::uint64_t generation = 0;   // of the log
         bool may_end_in_gap = false;    // the log was compacted here
+        // A lost object, whose records may lie in several local segments. The export fails with
+        // unsupported before its last part unless the manifest's entry describes it too.
+        std::optional<bucket::RemoteSegment> replaces = std::nullopt;
     };
 
     SegmentExport(Source source, const bucket::Stamp& stamp);
@@ -37,17 +40,18 @@ class SegmentExport {
     const bucket::RemoteSegment& segment() const { return x_segment; }
 
  private:
-    Result<log::Segment*> find_segment(log::LogView& view) const;
-    Status verify_more(log::LogView& view);
+    Status check_unchanged(log::LogView& view) const;
+    Result<log::ReadResult> verify_more(log::LogView& view);
+    Result<std::size_t> read_batches(log::LogView& view, std::span<std::byte> room);
     Status check_end(const log::Segment& local) const;
-    Status write_trailer(log::LogView& view, const log::Segment& local);
+    Status write_trailer(log::LogView& view);
 
     Source x_source;
     bucket::RemoteSegment x_segment;
     bucket::SegmentIndex x_index;
     Bytes x_snapshot;
     std::int64_t x_verified_end;         // an offset
-    std::uint64_t x_first_position = 0;  // in the local file
+    SharedBytes x_overflow;              // verified batches for the next part
     std::uint64_t x_exported_bytes = 0;  // of the batches
     bool x_is_ended = false;             // all batches are exported, and the trailer is made
     SharedBytes x_trailer;               // what is left of it

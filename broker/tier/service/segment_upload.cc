@@ -12,28 +12,30 @@ constexpr std::size_t kPartsInFlight = 2;
 using Export = std::shared_ptr<SegmentExport>;
 
 Job<> prepare_state(Catalog& catalog, Export source, std::int64_t offset) {
+    const std::int64_t last = source->segment().end_offset - 1;
     const auto has_state = std::make_shared<bool>(false);
     const auto read = [source, has_state](log::LogView& view) -> Status {
         *has_state = TRY(source->read_state(view));
         return {};
     };
-    CO_TRY(co_await catalog.look_up({.first_offset = offset, .last_offset = offset}, read));
+    CO_TRY(co_await catalog.look_up({.first_offset = offset, .last_offset = last}, read));
     if (*has_state) {
         co_return {};
     }
     const auto rebuild = [source](log::LogView& view) { return source->rebuild_state(view); };
-    co_return co_await catalog.look_up({.last_offset = offset, .is_large = true}, rebuild);
+    co_return co_await catalog.look_up({.last_offset = last, .is_large = true}, rebuild);
 }
 
 Job<SharedBytes> read_part(Catalog& catalog, Export source) {
     const std::int64_t offset = source->segment().base_offset;
+    const std::int64_t last = source->segment().end_offset - 1;
     const auto part = std::make_shared<SharedBytes>();
     const auto read = [source, part](log::LogView& view) -> Status {
         *part = TRY(source->next_part(view));
         return {};
     };
-    CO_TRY(co_await catalog.look_up(
-        {.first_offset = offset, .last_offset = offset, .is_large = true}, read));
+    CO_TRY(co_await catalog.look_up({.first_offset = offset, .last_offset = last, .is_large = true},
+                                    read));
     TierContext& context = catalog.context();
     CO_TRY(co_await context.copy_pace.admit(part->size(), context.settings.copy_rate));
     co_return std::move(*part);

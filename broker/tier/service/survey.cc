@@ -92,12 +92,13 @@ Job<std::optional<bucket::Lineage>> rebuild_lineage(Catalog& catalog, std::int64
             co_return fail(one.error());
         }
         const log::PartitionLog& log = *CO_TRY(catalog.log());
-        // An empty log is about to begin from the bucket, and has no epochs to go by.
-        const std::int64_t agreed =
-            !one ? 0
-            : log.log_end_offset() == 0
-                ? one->end()
-                : bucket::agreed_end(*one, log.epochs(), log.log_end_offset());
+        std::int64_t agreed =
+            one ? bucket::agreed_end(*one, log.epochs(), log.log_end_offset()) : 0;
+        // A log that is only behind is about to take the rest from the bucket.
+        if (one && std::max(agreed, lineage.end()) >= log.log_end_offset() &&
+            one->epochs.epoch_at(base_offset) >= lineage.epochs.latest()) {
+            agreed = one->end();
+        }
         if (agreed <= lineage.end()) {
             ++at;
             continue;
@@ -140,6 +141,16 @@ Job<Survey> survey_objects(Catalog& catalog, Shared<bucket::Manifest> manifest,
         survey.lost_end = std::max(survey.lost_end, object.end_offset);
     }
     co_return survey;
+}
+
+Job<> check_pages(Catalog& catalog, const bucket::Lineage& lineage) {
+    for (const bucket::PageEntry& page : lineage.pages) {
+        const std::string key = bucket::key_of(catalog.prefix_of(page.stamp), page.name());
+        const SharedBytes bytes =
+            CO_TRY(co_await catalog.context().store.get(key, bucket::kManifestBytesMax));
+        CO_TRY(with_context(key, bucket::decode_page(bytes.view(), page.stamp)));
+    }
+    co_return {};
 }
 
 Job<std::optional<bucket::Stamp>> find_latest_manifest(Catalog& catalog) {

@@ -31,6 +31,8 @@ Job<Survey> survey_objects(Catalog& catalog, Shared<bucket::Manifest> manifest,
 // begins with the segment that holds `start`, follows the epochs of the log, and ends at the first
 // gap. Nothing if the bucket has no segment at all.
 Job<std::optional<bucket::Lineage>> rebuild_lineage(Catalog& catalog, std::int64_t start);
+// Reads the pages of a lineage from the store. Errors: also not_found and malformed.
+Job<> check_pages(Catalog& catalog, const bucket::Lineage& lineage);
 // The highest stamp among the manifests in the bucket.
 Job<std::optional<bucket::Stamp>> find_latest_manifest(Catalog& catalog);
 

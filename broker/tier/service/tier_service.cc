@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "broker/log/partition/local_part.h"
+#include "broker/tier/service/bucket_health.h"
 #include "broker/tier/service/controller_duties.h"
 #include "broker/tier/service/tiered_partition.h"
+#include "lib/base/limited_log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/object_store/settings.h"
 
@@ -25,25 +27,24 @@ class BrokerTier final : public TierService {
         : x_runtime(runtime), x_unconnected_store(std::move(store)), x_heads(znodes) {}
     ~BrokerTier() override {
         stop();
-        if (x_context) {
+        if (x_services != nullptr) {
             x_services->replicas.set_bucket_gate(nullptr);
         }
     }
     BrokerTier(const BrokerTier&) = delete;
     BrokerTier& operator=(const BrokerTier&) = delete;
 
-    void connect(api::Services& services) override {
+    void connect(api::Services& services, Writers::FollowBucket follow_bucket) override {
         x_services = &services;
         if (x_unconnected_store != nullptr) {
             x_context = std::make_unique<TierContext>(
                 x_runtime, services, x_heads,
-                StoreAccess(x_runtime.disk, std::move(x_unconnected_store)));
+                StoreAccess(x_runtime.disk, std::move(x_unconnected_store)),
+                std::move(follow_bucket));
+            x_health.emplace(*x_context);
         }
-        if (x_context) {
-            services.replicas.set_bucket_gate(
-                [this](const replica::Partition& partition) { return awaits_bucket(partition); });
-        }
-        x_controller.emplace(services, x_heads, x_context ? &x_context->store : nullptr);
+        services.replicas.set_bucket_gate(std::bind_front(&BrokerTier::awaits_bucket, this));
+        x_controller.emplace(services, x_heads, x_context.get());
         services.features.add({.feature = kafka::Feature::tier,
                                .on_level = [this] { wake(); },
                                .report = [this](kafka::Dependents& out) { report(out); }});
@@ -60,6 +61,18 @@ class BrokerTier final : public TierService {
         for (const auto& [id, partition] : x_partitions) {
             partition->stop();
         }
+        if (x_context) {
+            x_context->writers.stop();
+        }
+    }
+
+    void doubt(const replica::Partition& partition) const override {
+        if (const auto found = x_partitions.find(partition.id()); found != x_partitions.end()) {
+            found->second->doubt();
+        }
+    }
+    Status may_remove() const override {
+        return x_context && !x_heads.topics().empty() ? x_context->writers.may_remove() : Status();
     }
 
     std::vector<PartitionReport> partitions() const override {
@@ -83,8 +96,16 @@ class BrokerTier final : public TierService {
         return found == x_partitions.end() ? std::nullopt : found->second->point();
     }
     std::uint64_t cached_bytes() const override { return x_context ? x_context->cache.bytes() : 0; }
+    std::optional<BucketReport> bucket_report() const override {
+        return x_health ? std::optional(x_health->report(partitions())) : std::nullopt;
+    }
 
  private:
+    struct UploadedEnd {
+        std::int32_t leader_epoch = -1;
+        std::optional<std::int64_t> offset = std::nullopt;
+    };
+
     void wake() {
         const api::Features& features = x_services->features;
         if (!x_context && !features.has(kafka::Feature::tier) &&
@@ -97,17 +118,63 @@ class BrokerTier final : public TierService {
         }
     }
 
+    // Such a replica has all that its last leader could upload, so a failover waits for no store.
+    bool was_in_sync(const replica::Partition& partition) const {
+        const replica::Leadership& now = partition.leadership();
+        const auto* before =
+            x_services->metadata.partition(partition.id().topic, partition.id().partition.value());
+        return partition.has_fresh_watermark() &&
+               (now.isr.size() > 1 ||
+                (before != nullptr && before->leader_epoch + 1 == now.leader_epoch &&
+                 std::ranges::count(before->isr, now.leader) > 0));
+    }
+
+    // A broker without a bucket can still read the head.
+    bool awaits_settings(const replica::Partition& partition) {
+        auto& [epoch, end] = x_uploaded_ends[partition.id()];
+        if (std::exchange(epoch, partition.leadership().leader_epoch) !=
+            partition.leadership().leader_epoch) {
+            end.reset();
+            x_reads.start(x_heads.read({partition.id(), *partition.log().topic_id()}),
+                          [this, id = partition.id(),
+                           asked = epoch](const Result<std::optional<bucket::Head>>& head) {
+                              x_uploaded_ends[id] =
+                                  head ? UploadedEnd{asked,
+                                                     head->value_or(bucket::Head()).figures.end}
+                                       : UploadedEnd();
+                          });
+        }
+        if (!end) {
+            return true;
+        }
+        if (*end <= partition.log().log_end_offset()) {
+            x_uploaded_ends.erase(partition.id());
+            return false;
+        }
+        log_limited(LogLevel::error, "tier", x_runtime.loop.now(),
+                    "{} is not served: it has later records in a bucket, and this broker has none; "
+                    "set remote.log.storage.system.enable and millrace.bucket.url",
+                    partition.id().to_string());
+        return true;
+    }
+
     // A client waits for the answer, so the next tick comes early.
     bool awaits_bucket(const replica::Partition& partition) {
         const auto id = partition.log().topic_id();
-        if (!id || !x_heads.topics().contains(*id)) {
+        if (!id || !x_heads.topics().contains(*id) ||
+            partition.log().config().mirror != log::MirrorRole::none ||
+            (!partition.was_held_for_bucket() && was_in_sync(partition))) {
             return false;
+        }
+        if (!x_context) {
+            return awaits_settings(partition);
         }
         const auto known = x_partitions.find(partition.id());
         const bool waits = known == x_partitions.end() || known->second->awaits_bucket(partition);
         if (waits && x_is_started && !std::exchange(x_is_hurried, true)) {
             x_runtime.loop.cancel(x_timer);
-            x_timer = x_runtime.loop.run_after(kTickEveryMin, [this] { tick(); });
+            x_timer = x_runtime.loop.run_after(
+                partition.was_held_for_bucket() ? kTickEveryMin : 1ms, [this] { tick(); });
         }
         return waits;
     }
@@ -122,6 +189,11 @@ class BrokerTier final : public TierService {
                                            [this] { tick(); });
         if (x_context) {
             review_partitions();
+            x_context->writers.tick(!x_heads.topics().empty() ||
+                                    (x_context->may_tier() && !x_partitions.empty()));
+        }
+        if (x_health) {
+            x_health->tick();
         }
         x_controller->tick();
     }
@@ -158,11 +230,16 @@ class BrokerTier final : public TierService {
             }
             held->log().set_remote(tiered);
             tiered->tick();
+            (void)held->awaits_bucket();  // so the wait ends without a request too
         }
     }
 
     void report(kafka::Dependents& out) const {
         x_controller->report(out);
+        if (x_context && x_context->writers.may_have_marks()) {
+            out.leftovers.add(
+                fmt::format("broker {} still has marks in the bucket", x_services->broker_id));
+        }
         for (const replica::Partition* held : x_services->replicas.all()) {
             if (log::is_marked_as_tiered(held->log()) &&
                 (x_context || held->log().has_remote_part())) {
@@ -177,9 +254,11 @@ class BrokerTier final : public TierService {
     api::Services* x_services = nullptr;
     HeadStore x_heads;
     std::unique_ptr<TierContext> x_context;  // null without a bucket
+    std::optional<BucketHealth> x_health;
     std::optional<ControllerDuties> x_controller;
     std::map<std::string, std::shared_ptr<Counters>> x_counters;
     std::map<kafka::TopicPartition, std::shared_ptr<TieredPartition>> x_partitions;
+    std::map<kafka::TopicPartition, UploadedEnd> x_uploaded_ends;  // only without a bucket
     jobs::Jobs x_reads;
     bool x_is_started = false;
     bool x_is_hurried = false;

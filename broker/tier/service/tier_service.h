@@ -20,8 +20,14 @@ class TierService : public server::NodeFeature {
                                                      const server::Znodes& znodes,
                                                      const Config& config);
 
-    // The services outlive this object. It comes before all other calls.
-    virtual void connect(api::Services& services) = 0;
+    // The services outlive this object. It comes before all other calls. For follow_bucket, see
+    // HistoryWatch.
+    virtual void connect(api::Services& services,
+                         std::function<std::int32_t(std::int32_t)> follow_bucket) = 0;
+    // Soon compares the objects of a partition with this disk, and uploads again what is lost.
+    virtual void doubt(const replica::Partition& partition) const = 0;
+    // Whether objects of tiered topics may be deleted. Errors: those of Writers::may_remove.
+    virtual Status may_remove() const = 0;
 
     // The replicas that are tiered or still have a remote part, sorted by topic and partition.
     virtual std::vector<PartitionReport> partitions() const = 0;
@@ -29,6 +35,8 @@ class TierService : public server::NodeFeature {
     // Nothing unless this broker leads the partition and has read its manifest.
     virtual std::optional<TierPoint> point_of(const replica::Partition& partition) const = 0;
     virtual std::uint64_t cached_bytes() const = 0;
+    // Nothing on a broker without tiered storage.
+    virtual std::optional<BucketReport> bucket_report() const = 0;
 };
 
 }  // namespace millrace::broker::tier

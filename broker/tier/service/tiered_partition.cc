@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "broker/api/call/backups.h"
 #include "broker/log/partition/local_part.h"
 #include "lib/base/limited_log.h"
 
@@ -61,16 +60,12 @@ void TieredPartition::tick() {
 }
 
 Job<> TieredPartition::pass() {
+    CO_TRY(co_await x_replica.settle_start());
     Status led;
     const log::PartitionLog& log = *CO_TRY(x_catalog.log());
     const bool lacks_level = log.config().is_tiered() && !x_catalog.context().may_tier();
-    const api::Backups* backups = x_catalog.context().services.backups;
-    if (x_leader && backups != nullptr && backups->has_conflict()) {
-        led =
-            fail(Errc::already_exists,
-                 "another cluster writes to this prefix of the bucket; see millrace backup status");
-    } else if (x_leader && lacks_level && !log.has_remote_part() &&
-               !x_catalog.context().heads.topics().contains(key().topic_id)) {
+    if (x_leader && lacks_level && !log.has_remote_part() &&
+        !x_catalog.context().heads.topics().contains(key().topic_id)) {
         led = fail(Errc::conflict, "millrace.tier.version is not raised");
     } else if (x_leader) {
         led = co_await x_leader->pass();
@@ -92,7 +87,8 @@ void TieredPartition::passed(const Status& status) {
         return;
     }
     const std::string loss = x_leader ? x_leader->loss() : "";
-    note_problem(status ? loss : status.error().message);
+    const std::string& lasting = x_leader && loss.empty() ? x_leader->collection_problem() : loss;
+    note_problem(status ? lasting : status.error().message);
     if (status) {
         tick_soon();
     }
@@ -216,7 +212,14 @@ std::optional<TierPoint> TieredPartition::point() const {
 
 bool TieredPartition::awaits_bucket(const replica::Partition& partition) const {
     return !x_leader || x_leader->leader_epoch() != partition.leadership().leader_epoch ||
-           x_leader->awaits_bucket();
+           x_leader->awaits_bucket(partition.log());
+}
+
+void TieredPartition::doubt() {
+    x_replica.doubt();
+    if (x_leader) {
+        x_leader->doubt();
+    }
 }
 
 PartitionReport TieredPartition::report(const replica::Partition& partition) const {

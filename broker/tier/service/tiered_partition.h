@@ -23,7 +23,9 @@ class TieredPartition final : public log::RemotePart,
     void tick();
     // Ends its duties for good.
     void stop();
-    // For a leader with an empty log: whether it must not serve yet.
+    // See TierService::doubt.
+    void doubt();
+    // For a new leader: whether it must not serve yet.
     bool awaits_bucket(const replica::Partition& partition) const;
     std::optional<TierPoint> point() const;
     PartitionReport report(const replica::Partition& partition) const;
