@@ -118,7 +118,11 @@ void take_backup_figures(const BackupView& view, api::BackupStatus& status) {
     }
     if (view.verified_at || view.is_unrestorable ||
         view.key_fingerprint != status.key_fingerprint) {
-        status.restorable_from = time_or_nothing(view.restorable_from);
+        // Rounded down, it would lie before the oldest cut.
+        status.restorable_from =
+            view.restorable_from
+                ? to_iso8601(WallTime{view.restorable_from->millis + kMillisPerSecond - 1})
+                : "";
         status.restorable_until = time_or_nothing(view.restorable_until);
         status.verified_at = time_or_nothing(view.verified_at);
         status.key_fingerprint = view.key_fingerprint;
@@ -177,6 +181,18 @@ void update_backup(const BackupCase& at, api::BackupStatus& status,
     }
 }
 
+// An idle cluster takes no cuts. The bucket has to learn a later time that the status names, or a
+// restore to it would be refused.
+void attest_new_time(const ClusterInput& input, ClusterPlan& plan) {
+    const api::BackupStatus& backup = plan.status.backup;
+    if (input.backup && input.backup->knows_plans && input.backup->problem.empty() &&
+        backup.complete_until != input.cluster.status.backup.complete_until &&
+        backup.complete_until > backup.last_time && !plan.requests.backup_action &&
+        !input.answers.backup_action) {
+        plan.requests.backup_action = kafka::BackupAction::attest;
+    }
+}
+
 // Without a backup, nothing deletes tiered objects while the level is raised.
 std::optional<api::Condition> leftover_level(const api::KafkaClusterStatus& status) {
     const kafka::FeatureLevels& levels = status.features.levels;
@@ -220,6 +236,7 @@ void report_backup(const ClusterInput& input, ClusterPlan& plan) {
          .spec = cluster.spec.backup,
          .key_copy = resources::bucket_secret_name(cluster.metadata.name, resources::Role::broker)},
         status.backup, status.conditions);
+    attest_new_time(input, plan);
 }
 
 void report_backup(const EnsembleInput& input, EnsemblePlan& plan) {

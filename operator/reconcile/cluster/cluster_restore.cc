@@ -78,6 +78,7 @@ api::RestorePhase phase_of_state(kafka::RestoreState state) {
     static const std::map<kafka::RestoreState, api::RestorePhase> kPhases{
         {kafka::RestoreState::checking, api::RestorePhase::checking},
         {kafka::RestoreState::copying, api::RestorePhase::copying},
+        {kafka::RestoreState::cancelling, api::RestorePhase::copying},
         {kafka::RestoreState::opening, api::RestorePhase::opening},
         {kafka::RestoreState::unconfirmed, api::RestorePhase::unconfirmed},
         {kafka::RestoreState::done, api::RestorePhase::completed},

@@ -40,7 +40,7 @@ void await_last_cut(const ClusterInput& input, ClusterPlan& plan) {
     if (answer && answer->ticket == 0 && answer->whole_cut) {
         backup.last_cut = answer->whole_cut;
         backup.last_time = to_iso8601(answer->cut_time);
-        backup.complete_until = to_iso8601(input.environment.now);
+        backup.complete_until = std::max(backup.complete_until, backup.last_time);
         backup.seal.ticket.clear();
         backup.seal.outcome =
             fmt::format("cut {} of the backup has all records", *answer->whole_cut);

@@ -27,7 +27,7 @@ struct BrokerRequests {
     std::optional<api::RestoreFrom> restore;
     std::int64_t restore_ticket = 0;  // of an earlier pass's order; 0: a new order
     bool confirms_restore = false;
-    std::optional<kafka::BackupAction> backup_action;  // seal, unseal or cancel
+    std::optional<kafka::BackupAction> backup_action;  // seal, unseal, cancel or attest
     std::int64_t backup_ticket = 0;
 
     bool empty() const {

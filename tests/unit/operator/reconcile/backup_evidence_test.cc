@@ -76,14 +76,23 @@ TEST_CASE("a cluster is backed up only while the controller finds its backup res
     pass(input);
     REQUIRE(told(input, kBackedUp).reason == "BackupStarting");
     view.verified_at = view.restorable_until = WallTime{kStart};
-    view.restorable_from = WallTime{0};
-    REQUIRE(pass(input).status.backup.restorable_from == "1970-01-01T00:00:00Z");
+    view.restorable_from = WallTime{1};
+    REQUIRE(pass(input).status.backup.restorable_from == "1970-01-01T00:00:01Z");
     REQUIRE(told(input, kBackedUp).status == "True");
     view.problem = "an object is missing";
     view.is_unrestorable = true;
     view.restorable_from = view.restorable_until = std::nullopt;
     REQUIRE(tells(pass(input), "BackupUnverified"));
     REQUIRE(input.cluster.status.backup.restorable_from.empty());
+}
+
+TEST_CASE("the bucket learns each time after the last cut that the status names") {
+    ClusterInput input = backed_up();
+    input.backup->knows_plans = true;
+    input.backup->complete_until->millis += 50'000;
+    REQUIRE(!pass(input, 50'000).requests.backup_action);
+    REQUIRE(pass(input, 10'000).requests.backup_action == kafka::BackupAction::attest);
+    REQUIRE(!pass(input).requests.backup_action);
 }
 
 TEST_CASE("a new key is a warning for as long as cuts with the former one are kept") {
