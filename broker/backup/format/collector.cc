@@ -83,14 +83,19 @@ void Collector::need(const Cut& cut, bool is_oldest, bool is_for_tiered) {
     }
 }
 
-// A pin whose cut is gone was left by a restore that found it condemned.
+// A pin whose cut is gone was left by a restore that found it condemned. A cut within the window
+// counts too, since that of a clone does not descend from the oldest one.
 Job<> Collector::read_pins(CutNames cuts) {
     x_result.pins = CO_TRY(co_await x_backup.list_pins());
     for (const Pin& pin : x_result.pins) {
-        if (pin.cut.number <= x_oldest_number && std::ranges::binary_search(cuts, pin.cut)) {
-            const Cut cut =
-                CO_TRY(with_context("nothing is deleted, because of the pin of " + pin.owner,
-                                    co_await x_backup.load(pin.cut)));
+        const bool is_old = pin.cut.number <= x_oldest_number;
+        if (is_old && !std::ranges::binary_search(cuts, pin.cut)) {
+            continue;
+        }
+        auto loaded = co_await x_backup.load(pin.cut);
+        if (loaded || is_old || !is_damage(loaded.error())) {
+            const Cut cut = CO_TRY(with_context(
+                "nothing is deleted, because of the pin of " + pin.owner, std::move(loaded)));
             need(cut, false, pin.is_for_tiered);
         }
     }
@@ -206,10 +211,14 @@ Job<Collection> Collector::run(CollectorOrder order) {
         x_result.pins = CO_TRY(co_await x_backup.list_pins());
         co_return std::move(x_result);
     }
+    // The controller's check reports a damaged cut, and the window waits for the next full one.
+    const auto oldest = co_await x_backup.load(*order.oldest);
+    if (!oldest) {
+        co_return is_damage(oldest.error()) ? Result<Collection>(x_result) : fail(oldest.error());
+    }
     x_result.oldest_kept = order.oldest;
     x_oldest_number = order.oldest->number;
-    const Cut oldest = CO_TRY(co_await x_backup.load(*order.oldest));
-    need(oldest, true, false);
+    need(*oldest, true, false);
     need_objects(*order.newest);
     const Window window = move_window(before, order.cuts, x_oldest_number);
     CO_TRY(co_await x_backup.condemn(window));

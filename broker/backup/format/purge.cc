@@ -6,6 +6,7 @@
 
 #include "broker/backup/format/catalogue.h"
 #include "broker/backup/format/pack.h"
+#include "broker/tier/format/roll_call.h"
 #include "lib/jobs/signal.h"
 #include "lib/kafka/backup_terms.h"
 
@@ -17,6 +18,7 @@ constexpr std::uint64_t kPackTailBytes = 256 << 10;  // the index of 10,000 piec
 constexpr std::int64_t kUsualIntervalMillis = 10'000;
 constexpr std::int64_t kWatchedIntervalMillisMin = 500;
 constexpr std::int64_t kWatchedIntervalMillisMax = 30'000;
+constexpr int kAnswerSeconds = 11;  // a controller lists the calls every five seconds or more often
 
 Job<> check_no_pin(const Backup& backup, kafka::Uuid id) {
     const auto pins = CO_TRY(co_await backup.list_pins());
@@ -161,6 +163,7 @@ class Eraser {
     Status check_deleted(const kafka::CutDeparture& topic, const CutName& newest) const;
     Result<kafka::CutDeparture> choose_topic(const Catalogue& catalogue,
                                              const std::set<kafka::Uuid>& purged);
+    Job<> check_no_answer() const;
     Job<> check_silent() const;
     Job<> check_unpinned() const;
     Job<> purge(Progress& progress);
@@ -234,8 +237,39 @@ Result<kafka::CutDeparture> Eraser::choose_topic(const Catalogue& catalogue,
                     x_command.topic));
 }
 
+// A cluster with tiered topics answers the roll call even if it is idle, or has no backup any more.
+Job<> Eraser::check_no_answer() const {
+    const std::string prefix = bucket::writers_prefix(x_backup.cluster_id());
+    bucket::StoreAccess& store = x_backup.store();
+    bucket::MarkNames marks;
+    const auto note = [&](const auto& object) { marks.emplace(last_part(object.key)); };
+    CO_TRY(co_await store.visit(prefix, note));
+    if (marks.empty()) {
+        co_return {};
+    }
+    const std::string call =
+        bucket::mark_name(bucket::compare_roll({}, marks).next_number, x_loop.random().next());
+    const std::string answer = call + std::string(bucket::kAnswerSuffix);
+    CO_TRY(co_await store.put(prefix + call, {}));
+    for (int seconds = 0; seconds < kAnswerSeconds && !marks.contains(answer); ++seconds) {
+        CO_TRY(co_await jobs::after(x_loop, 1s));
+        CO_TRY(co_await store.visit(prefix, note));
+    }
+    CO_TRY(co_await store.remove_keys({prefix + call, prefix + answer}));
+    if (!marks.contains(answer)) {
+        co_return {};
+    }
+    co_return fail(Errc::invalid_argument,
+                   fmt::format("nothing is erased, because the cluster {} is running, and uses its "
+                               "tiered records",
+                               x_backup.cluster_id()));
+}
+
 // It watches for two intervals, which needs no clock of that cluster. An idle one takes no cuts.
 Job<> Eraser::check_silent() const {
+    if (!is_own()) {
+        CO_TRY(co_await check_no_answer());
+    }
     if (x_cuts.empty()) {
         co_return {};
     }

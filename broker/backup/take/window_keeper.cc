@@ -16,8 +16,8 @@ constexpr std::int64_t kCollectionRetryMillis = 60'000;
 
 constexpr events::Kind kCutsExpired{"backup_expired", "backup", LogLevel::info,
                                     events::Weight::change};
-constexpr events::Kind kWindowShortened{"backup_window_shortened", "backup", LogLevel::warning,
-                                        events::Weight::audit};
+constexpr events::Kind kCutsCondemned{"backup_cuts_condemned", "backup", LogLevel::warning,
+                                      events::Weight::audit};
 
 }  // namespace
 
@@ -47,7 +47,7 @@ void WindowKeeper::note_window(kafka::CutHeader& header) {
     if (std::exchange(x_noted_window_ms, window_ms) != window_ms &&
         window_ms < x_longest_window_ms) {
         x_context.services.events.emit(
-            {kWindowShortened, events::of_cluster("backup"), "its window is shorter",
+            {kCutsCondemned, events::of_cluster("backup"), "its window is shorter",
              fmt::format("older cuts are deleted in {} s, unless the setting is raised again",
                          to_millis(archive::deletion_delay(x_longest_window_ms)) / 1000),
              fmt::format("of millrace.backup.retention.ms={}", window_ms)});

@@ -155,9 +155,16 @@ def purge_across_a_new_beginning(rig):
     rig.checks.equal("no object has their records", holding(store, PRIVATE), [])
 
 
-def lost_cluster(rig):
-    """With the short window, the original takes a cut in every interval."""
+def running_cluster(rig):
+    """With the short window, it takes a cut in every interval."""
     store, site, backups = start(rig, *SHORT_WINDOW, "millrace.backup.interval.ms=1000")
+    backups.await_cut()
+    check_command(rig, "a cluster that takes cuts is not lost", restore_target(rig, store)[0],
+                  ["retire", f"--from={site.cluster_id()}", "--cluster-is-gone"], 1, "has just written")
+
+
+def lost_cluster(rig):
+    store, site, backups = start(rig)
     source, tiered = site.cluster_id(), site.create("tiered", settings=TIERED)
     site.write(site.create("customers"), PRIVATE)
     write(site, tiered, "remote", 10)
@@ -167,7 +174,7 @@ def lost_cluster(rig):
     purge, retire, gone = ["purge", f"--from={source}", "--topic", "customers"], ["retire", f"--from={source}"], "--cluster-is-gone"
     for words in purge, retire:
         check_command(rig, "the loss must be stated", target, words, 1, gone)
-        check_command(rig, "a cluster that takes cuts is not lost", target, [*words, gone], 1, "is running")
+        check_command(rig, "an idle cluster with tiered topics is not lost", target, [*words, gone], 1, "is running")
     site.kill()
     of_target.restore()
     of_target.confirm()
@@ -200,7 +207,7 @@ def own_backup(rig):
 
 
 PARTS = [compacted_value, deleted_records, offline_partition, mistyped_window, clock_ahead, purge_of_a_reused_name,
-         purge_across_a_new_beginning, lost_cluster, own_backup]
+         purge_across_a_new_beginning, running_cluster, lost_cluster, own_backup]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_erasure", PARTS, sys.argv[1], sys.argv[2:]))
