@@ -1,5 +1,7 @@
 #include "broker/cluster/clock_watch.h"
 
+#include <fmt/format.h>
+
 #include "lib/base/limited_log.h"
 #include "lib/base/text.h"
 
@@ -11,6 +13,7 @@ constexpr Duration kClockReviewedEvery = 1s;
 constexpr Duration kClockComparedWhileHeld = 5s;
 constexpr Duration kClockComparedInDoubt = 60s;
 constexpr Duration kClockComparedEvery = std::chrono::hours(1);
+constexpr std::int64_t kVouchedWithinMs = 60'000;
 
 constexpr events::Kind kClockDoubted{"clock_doubted", "broker", LogLevel::warning,
                                      events::Weight::audit};
@@ -65,6 +68,10 @@ jobs::Job<> ClockWatch::compare() {
     constexpr std::int64_t kYear10000 = 253'402'300'800'000;
     if (const auto agreed = parse_integer<std::int64_t>(as_text(data_of(before)));
         agreed && *agreed >= 0 && *agreed < kYear10000) {
+        // With the present time, a person or another broker vouches for this clock.
+        if (x_is_doubted && std::abs(x_loop.wall_now().millis - *agreed) < kVouchedWithinMs) {
+            x_loop.clock_verdict().await_coordinators();
+        }
         x_loop.clock_verdict().recall({*agreed}, x_loop.now());
     }
     const bool was_doubted = !x_loop.clock_doubt().empty();
@@ -100,8 +107,11 @@ void ClockWatch::review() {
     }
     if (x_is_doubted) {
         x_events.emit(
-            {kClockDoubted, events::of_broker(x_broker_id), "expiry by age and compaction are held",
-             "correct the clock that is wrong; after an hour the earliest clock counts", doubt});
+            {kClockDoubted, events::of_broker(x_broker_id), "expiry by age is held",
+             fmt::format(
+                 "for an hour; correct the wrong clock, or if all are right, set the znode {} to the present time in milliseconds",
+                 kClockPath),
+             doubt});
     } else {
         x_events.emit({kClockTrusted, events::of_broker(x_broker_id), "expiry goes on", "",
                        "the clocks agree"});

@@ -54,7 +54,7 @@ TransactionService::TransactionService(const Peers& peers, const settings::Broke
                  .write_here = std::bind_front(&TransactionService::write_marker, this),
                  .on_written =
                      [this](txn::Ticket ticket) {
-                         perform(x_core.markers_written(ticket, x_loop.wall_now()));
+                         perform(x_core.markers_written(ticket, x_loop.stamp_now()));
                      }}) {
     const auto take_level = [this, &features] {
         x_core.set_level(features.levels().of(kafka::Feature::transaction));
@@ -63,7 +63,7 @@ TransactionService::TransactionService(const Peers& peers, const settings::Broke
     features.add({.feature = kafka::Feature::transaction,
                   .on_level = take_level,
                   .report = [this](kafka::Dependents& dependents) {
-                      x_core.report_version_2(x_loop.wall_now(), dependents);
+                      x_core.report_version_2(x_loop.stamp_now(), dependents);
                   }});
 }
 
@@ -104,7 +104,7 @@ void TransactionService::append(const txn::Append& append) {
     }
     const Bytes key = txn::encode_key(append.transactional_id);
     kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
-    builder.add({.timestamp = x_loop.wall_now().millis, .key = key, .value = append.value});
+    builder.add({.timestamp = x_loop.stamp_now().millis, .key = key, .value = append.value});
     auto appended = [this, ticket = append.ticket, id = append.transactional_id](ErrorCode error,
                                                                                  std::int64_t) {
         if (error == ErrorCode::not_enough_replicas) {
@@ -140,7 +140,7 @@ void TransactionService::add_partitions(const txn::Sender& sender, txn::Partitio
     const txn::Token token = expect(std::move(reply));
     in_turn(sender.transactional_id, [this, token, sender, version,
                                       partitions = std::move(partitions)] {
-        perform(x_core.add_partitions(token, sender, partitions, x_loop.wall_now(), version));
+        perform(x_core.add_partitions(token, sender, partitions, x_loop.stamp_now(), version));
     });
 }
 
@@ -229,7 +229,7 @@ void TransactionService::stop() {
 }
 
 void TransactionService::abort_timed_out() {
-    perform(x_core.abort_timed_out(x_loop.wall_now()));
+    perform(x_core.abort_timed_out(x_loop.stamp_now()));
     after(x_config.values().transaction_timeout_check, [this] { abort_timed_out(); });
 }
 

@@ -47,7 +47,7 @@ void init_transactional(Services& services, txn::InitRequest request, const Init
             report_refusal(sink, call, subject, outcome.error);
             respond(call, outcome.error, outcome.producer);
         });
-    service.perform(service.core().init_producer(token, request, services.loop.wall_now()));
+    service.perform(service.core().init_producer(token, request, services.loop.stamp_now()));
 }
 
 }  // namespace

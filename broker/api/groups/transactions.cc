@@ -171,7 +171,7 @@ void end_and_bump(Services& services, const txn::EndRequest& request,
                 services.cluster.new_producer_id(with_id);
             } else {
                 service.perform(service.core().end_and_bump(service.expect(reply), request,
-                                                            services.loop.wall_now()));
+                                                            services.loop.stamp_now()));
             }
         });
 }
@@ -300,7 +300,7 @@ void handle_end_txn(Services& services, kafka::EndTxnRequest request,
     TransactionService& service = services.transactions;
     service.perform(service.core().end(service.expect(reply_to(services, request, call)),
                                        sender_of(request), request.committed,
-                                       services.loop.wall_now()));
+                                       services.loop.stamp_now()));
 }
 
 void handle_write_txn_markers(Services& services, kafka::WriteTxnMarkersRequest request,
@@ -377,7 +377,7 @@ void handle_list_transactions(Services& services, kafka::ListTransactionsRequest
     }
     const std::set producers(request.producer_id_filters.begin(),
                              request.producer_id_filters.end());
-    const std::int64_t now = services.loop.wall_now().millis;
+    const std::int64_t now = services.loop.stamp_now().millis;
     const Access access(services, call);
     core.for_each([&](const std::string& id, const txn::Transaction& transaction) {
         if ((request.state_filters.empty() || states.contains(transaction.state)) &&

@@ -127,9 +127,11 @@ void ProduceQueue::start_validation() {
     x_is_validating = true;
     const auto shared = std::make_shared<std::vector<ValidationJob>>(std::move(jobs));
     x_services.offload.run(
-        [shared, now = x_services.loop.stamp_now().millis] {
+        [shared, now = x_services.loop.wall_now(), stamp = x_services.loop.stamp_now()] {
             for (ValidationJob& job : *shared) {
-                job.run(now);
+                const bool stamps =
+                    job.config.timestamp_type == log::TimestampType::log_append_time;
+                job.run((stamps ? stamp : now).millis);
             }
         },
         [self = shared_from_this(), shared, covered] {

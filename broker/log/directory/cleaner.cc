@@ -164,8 +164,7 @@ void Cleaner::State::survey() {
 
 // A log may have changed since the survey, so it is planned again.
 void Cleaner::State::start_due() {
-    while (!due.empty() && std::cmp_less(running.size(), config.threads) &&
-           runtime.loop.expiry_now()) {
+    while (!due.empty() && std::cmp_less(running.size(), config.threads)) {
         const Candidate next = std::move(due.back());
         due.pop_back();
         PartitionLog* log = next.directory->find(next.partition);

@@ -94,7 +94,7 @@ Compaction::Compaction(LogParts& log, const CompactionPlan& plan, CompactionJob 
       x_job(std::move(job)),
       x_generation(log.segments().generation()),
       x_started(x_loop.now()),
-      x_now_millis(log.expiry_millis()),
+      x_now_millis(x_loop.stamp_now().millis),
       x_secret({x_loop.random().next(), x_loop.random().next()}),
       x_keys_end(plan.first_dirty),
       x_output_queue(
@@ -386,11 +386,15 @@ Status Compaction::begin_copying(LogParts& log) {
         facts.push_back(source.facts);
     }
     x_groups = group_segments(facts, x_config);
-    x_survivors.emplace(*x_keys,
-                        CompactionRules{.keys_end = x_keys_end,
-                                        .now_millis = x_now_millis,
-                                        .delete_retention_ms = x_config.delete_retention_ms},
-                        x_aborted);
+    // Horizons pass by the time of expiry, which may lag, and new ones count from the present.
+    const std::int64_t expiry = std::min(log.expiry_millis(), x_now_millis);
+    const std::int64_t lag = x_now_millis - expiry;
+    const std::int64_t kept_ms = std::min(x_config.delete_retention_ms, kNoLimit - lag) + lag;
+    x_survivors.emplace(
+        *x_keys,
+        CompactionRules{
+            .keys_end = x_keys_end, .now_millis = expiry, .delete_retention_ms = kept_ms},
+        x_aborted);
     return begin_group(log);
 }
 

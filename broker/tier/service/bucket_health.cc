@@ -25,10 +25,12 @@ Job<> BucketHealth::probe() {
     const auto listed = co_await x_context.store.list(nothing, "");
     x_problem = listed ? "" : listed.error().message;
     const object_store::CallHealth& writes = store.observed().writes;
-    if (!writes.last_success && (!listed || writes.failing_since)) {
-        x_has_no_manifests = !(co_await has_any_manifest()).value_or(true);
-    } else {
+    if (writes.last_success || (listed && !writes.failing_since)) {
         x_has_no_manifests = false;
+    } else if (x_context.now() >= x_heads_due) {
+        const Result<bool> found = co_await has_any_manifest();
+        x_has_no_manifests = !found.value_or(true);
+        x_heads_due = found ? x_context.now() + kBucketProbedEvery : Instant();
     }
     if (!listed) {
         co_return {};

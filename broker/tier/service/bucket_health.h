@@ -24,6 +24,7 @@ class BucketHealth {
     std::optional<Instant> x_probed_at;
     std::string x_problem;
     bool x_has_no_manifests = false;  // false also while that is unknown
+    Instant x_heads_due{};
     jobs::Jobs x_probe;
 };
 

@@ -9,6 +9,7 @@ import json
 import pathlib
 import select
 import socket
+import subprocess
 import sys
 import time
 
@@ -21,7 +22,8 @@ from harness.servers.sites import COMPACTED, EARLIEST, header_of, split_batches
 from harness.servers.tiered_site import EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, TIERED, Directory, remote_segments, wait
 
 YEAR = 365 * 86_400
-CHECKS = ["log.retention.check.interval.ms=50", "log.initial.task.delay.ms=0", "offsets.retention.check.interval.ms=50"]
+CHECKS = ["log.retention.ms=604800000", "log.retention.check.interval.ms=50",
+          "log.initial.task.delay.ms=0", "offsets.retention.check.interval.ms=50"]
 KEPT = {**SMALL_SEGMENTS, "remote.storage.enable": "true"}
 WHOLE_SEGMENT = "v" * 3000
 
@@ -66,7 +68,15 @@ def clock_without_bucket(rig):
         site.brokers[0].stop()
         site.start()
     rig.checks.check("the metric and the event tell", has_metric(site, "millrace_broker_clock_doubted 1") and
-                     "expiry by age and compaction are held" in site.brokers[0].log_text(1 << 30))
+                     "expiry by age is held" in site.brokers[0].log_text(1 << 30))
+    deleted = site.create("deleted", settings={**COMPACTED, **SMALL_SEGMENTS, "delete.retention.ms": "0"})
+    site.write(deleted, "value", None)
+    for _ in range(3):
+        old = site.send(deleted, [("other", WHOLE_SEGMENT)])["base_offset"]
+        for _ in range(2):
+            site.send(deleted, [("other", WHOLE_SEGMENT)])
+        wait(lambda old=old: all(offset != old for offset, _, _ in site.records(deleted)), "compaction goes on")
+    rig.checks.equal("it keeps the tombstone", site.records(deleted)[0], (1, "key", None))
     clock.put_off(-YEAR)
     site.write(stamped, "value")
     site.commit("late", place, 1)
@@ -94,6 +104,10 @@ def clock_of_whole_machine(rig):
     clock.put_off(0)
     await_trust(site)
     site.assert_whole(remote)
+    clock.put_off(YEAR)
+    subprocess.run([rig.binaries / "zkCli.sh", "-server", site.coordinator.address, "set", "/cluster/millrace_clock",
+                    str(int(time.time() + YEAR) * 1000)], capture_output=True, check=True)
+    wait(lambda: site.offset(remote, EARLIEST) > 0, "a jump that is confirmed counts")
 
 
 def clock_and_health_of_store(rig):
