@@ -320,38 +320,40 @@ void HttpStore::complete_upload(const Upload& upload, std::vector<Part> parts, D
 // A store may also give the work up when its client does, so each round allows a longer silence.
 void HttpStore::complete(const std::shared_ptr<Completion>& completion) {
     x_client.call(completion->request, [this, completion](const StoreOutcome& outcome) {
-        if (outcome.has_cause(Cause::transient)) {
-            // Ceph answers for an upload that is gone as for one that it is completing.
-            auto then = [this, completion, refusal = *outcome.refusal](const Result<bool>& has) {
-                look_for_object(completion,
-                                has.value_or(true) ? refusal : Refusal{missing_upload()});
-            };
-            may_have_upload(completion->upload, std::move(then));
-        } else if (outcome.has_cause(Cause::missing_upload) ||
-                   (outcome.refusal && outcome.attempts > 1)) {
-            look_for_object(completion, *outcome.refusal);
-        } else {
-            completion->done(outcome.status());
+        if (!outcome.refusal) {
+            completion->done({});
+            return;
         }
+        if (outcome.has_cause(Cause::missing_upload)) {
+            look_for_object(completion, *outcome.refusal);
+            return;
+        }
+        // Ceph answers for an upload that is gone as for one that it is completing.
+        auto then = [this, completion, refusal = *outcome.refusal](const Result<bool>& has) {
+            const bool may_pass = refusal.cause == Cause::transient;
+            if (!has.value_or(true)) {
+                look_for_object(completion, may_pass ? Refusal{missing_upload()} : refusal);
+            } else if (may_pass && x_runtime.loop.now() < completion->deadline) {
+                completion->request.silence_max += kLongSilenceMax;
+                complete(completion);
+            } else {
+                completion->done(fail(refusal.error));
+            }
+        };
+        may_have_upload(completion->upload, std::move(then));
     });
 }
 
+// The upload is gone. Before that, an object of its size may be the one that it is to replace.
 void HttpStore::look_for_object(const std::shared_ptr<Completion>& completion,
                                 const Refusal& refusal) {
-    auto then = [this, completion, refusal](const Result<std::uint64_t>& found) {
+    size_of(completion->upload.key, [completion, refusal](const Result<std::uint64_t>& found) {
         if (!found && found.error().code != Errc::not_found) {
             completion->done(fail(found.error()));
-        } else if (found && *found == completion->size) {
-            completion->done({});
-        } else if (refusal.cause == Cause::transient &&
-                   x_runtime.loop.now() < completion->deadline) {
-            completion->request.silence_max += kLongSilenceMax;
-            complete(completion);
         } else {
-            completion->done(fail(refusal.error));
+            completion->done(found && *found == completion->size ? Status() : fail(refusal.error));
         }
-    };
-    size_of(completion->upload.key, std::move(then));
+    });
 }
 
 void HttpStore::rejects_wrong_checksum(const std::string& key, Checksum kind, Done<bool> done) {

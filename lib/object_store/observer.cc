@@ -50,7 +50,7 @@ constexpr std::array kRuleWords{
     RuleWords{&BucketRules::lock, "the bucket locks objects",
               "so deleted records are kept until their lock ends; allow for that time and space"},
     RuleWords{&BucketRules::versioning, "the bucket keeps versions of deleted objects",
-              "so a deletion erases and frees nothing; let a rule remove noncurrent versions"},
+              "so they are erased only by a rule for noncurrent versions; check that it has one"},
 };
 
 }  // namespace

@@ -31,8 +31,9 @@ constexpr std::array kRuleQuestions{
 
 Result<std::string> evidence_in(const StoreOutcome& outcome, const RuleQuestion& question,
                                 std::string_view prefix) {
-    if (outcome.has_cause(Cause::missing_rule) || outcome.answer.status == 501 ||
-        outcome.answer.status == 204) {
+    // A gateway that cannot show a lifecycle may have one in its own terms.
+    const bool is_lacking = outcome.answer.status == 501 && question.rule != Rule::expiry;
+    if (outcome.has_cause(Cause::missing_rule) || is_lacking || outcome.answer.status == 204) {
         return "";
     }
     TRY(outcome.status());

@@ -1,9 +1,10 @@
 // What an object store, or a person, gives to lib/object_store. The first byte chooses: an HTTP answer (the second byte is where it
-// is cut in two), an XML document, a credentials file.
+// is cut in two), an XML or JSON document, a credentials file.
 #include "lib/base/check.h"
 #include "lib/base/unicode.h"
 #include "lib/object_store/credentials_file.h"
 #include "lib/object_store/refusals.h"
+#include "lib/object_store/token_exchange.h"
 #include "tests/fuzz/fuzz_input.h"
 
 namespace millrace::object_store {
@@ -69,12 +70,34 @@ bool is_read(const Result<T>& result) {
     return result.has_value();
 }
 
+void check_exchanges(const runtime::ReceivedResponse& answer) {
+    using enum TokenService::Kind;
+    for (const TokenService::Kind kind : {container, instance, google}) {
+        TokenExchange exchange({.kind = kind}, "");
+        Result<std::optional<Grant>> read = std::nullopt;
+        for (int requests = 1; is_read(read) && !*read; ++requests) {
+            CHECK(requests <= 3 && runtime::check_request(exchange.request()).has_value());
+            read = exchange.read(answer, {});
+        }
+        if (read && kind == google) {
+            CHECK(runtime::is_header_value((*read)->credentials.bearer_token));
+        } else if (read) {
+            check_credentials((*read)->credentials);
+        }
+    }
+}
+
 void check_document(std::string_view xml) {
+    for (const int status : {200, 401}) {
+        check_exchanges({.status = status, .body = SharedBytes(to_bytes(xml))});
+    }
     const auto role = read_assumed_role(xml);
     int readers = 0;
     for (const bool has_read :
          {is_read(read_listing(xml)), is_read(read_uploads(xml)), is_read(read_upload_id(xml)),
           is_read(read_completion(xml)), is_read(read_removal(xml)), is_read(role),
+          is_read(read_blob_listing(xml)), is_read(read_lifecycle(xml, "p/")),
+          is_read(read_object_lock(xml)), is_read(read_versioning(xml)),
           read_error(xml).has_value()}) {
         readers += has_read ? 1 : 0;
     }

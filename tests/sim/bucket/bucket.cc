@@ -227,7 +227,8 @@ HttpResponse Bucket::apply(const Request& request, const std::string& key) {
         case BucketRequest::unknown:
             break;
     }
-    return s3_error(501, "NotImplemented");
+    return request.query.contains("lifecycle") ? s3_error(404, "NoSuchLifecycleConfiguration")
+                                               : s3_error(501, "NotImplemented");
 }
 
 void Bucket::store(const std::string& key, std::string bytes) {

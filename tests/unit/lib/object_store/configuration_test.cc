@@ -17,15 +17,15 @@ Result<Configuration> read_with(Settings changes) {
     return read_configuration(sim::source_of(settings));
 }
 
-S3Configuration s3_with(const Settings& changes) {
-    return std::get<S3Configuration>(must(read_with(changes)));
+HttpConfiguration s3_with(const Settings& changes) {
+    return std::get<HttpConfiguration>(must(read_with(changes)));
 }
 
 TEST_CASE("Settings are read as people write them") {
-    const S3Configuration s3 = s3_with({{"url", "S3://b/x/y/ "},
-                                        {"endpoint", "HTTP://[::1]:9000/"},
-                                        {"checksum", "MD5"},
-                                        {"secret.access.key", "hunter2\r\n"}});
+    const HttpConfiguration s3 = s3_with({{"url", "S3://b/x/y/ "},
+                                          {"endpoint", "HTTP://[::1]:9000/"},
+                                          {"checksum", "MD5"},
+                                          {"secret.access.key", "hunter2\r\n"}});
     REQUIRE(s3.url == "s3://b/x/y");
     REQUIRE(s3.prefix == "x/y/");
     REQUIRE(s3.server.host() == "[::1]:9000");
@@ -73,6 +73,34 @@ TEST_CASE("A wrong setting is refused by its name, and no secret is quoted") {
         must_fail(read, Errc::invalid_argument, "millrace.bucket." + words);
         REQUIRE(!read.error().message.contains("hunter2"));
     }
+}
+
+TEST_CASE("No address has a default, and the settings of one cloud do not fit another") {
+    const auto refused = [](Settings settings, const Settings& base, const std::string& words) {
+        settings.insert(base.begin(), base.end());
+        settings.insert({{"access.key.id", ""}, {"secret.access.key", ""}});
+        const auto read = read_with(settings);
+        must_fail(read, Errc::invalid_argument, "millrace.bucket." + words);
+        REQUIRE(!read.error().message.contains("hunter2"));
+    };
+    for (const std::string kind : {"container", "instance", "google"}) {
+        refused({{"credentials", kind}}, {}, "credentials.endpoint is not set");
+    }
+    const Settings azure{{"url", "az://c"},
+                         {"azure.account", "a"},
+                         {"credentials", "azure-key"},
+                         {"azure.account.key", "hunter2A"}};
+    refused({{"url", "s3://b"}}, azure, "credentials is 'azure-key'");
+    refused({{"credentials", ""}}, azure, "credentials is 'static', but must be one of azure-key");
+    refused({{"credentials", "azure-identity"}, {"azure.account.key", ""}}, azure,
+            "credentials.endpoint is not set");
+    refused({{"azure.account", ""}}, azure, "azure.account is not set");
+    refused({{"azure.account.key", "AccountKey=hunter2;"}}, azure, "azure.account.key must be");
+    refused({{"azure.account.key.file", "/key"}}, azure, "azure.account.key or");
+    refused({{"endpoint", "https://a.test/c?sig=hunter2"}}, azure, "endpoint may have no path");
+    refused({{"kms.key.id", "k"}}, azure, "kms.key.id does not fit");
+    refused({{"proxy", "http://u:hunter2@proxy.test"}}, azure, "proxy must be http://");
+    refused({{"proxy.credentials.file", "/login"}}, azure, "proxy must be http://");
 }
 
 TEST_CASE("A credentials file is read as people save it") {

@@ -179,12 +179,38 @@ TEST_CASE("Aborting ends all uploads of exactly one key", "[store]") {
     const Part part = must(rig->put_part(uploads[0], 1, "x"));
     const Upload longer = must(rig->begin("k2"));
     must(rig->abort("k"));
+    if (rig->store().name().starts_with("az://")) {  // which discards them only after a week
+        REQUIRE(must(rig->list("")).empty());
+        return;
+    }
     for (const Upload& upload : uploads) {
         must_fail(rig->put_part(upload, 1, "x"), Errc::io_error, "aborted");
     }
     must_fail(rig->complete(uploads[0], {part}), Errc::io_error, "aborted");
     must(rig->complete(longer, {must(rig->put_part(longer, 1, "y"))}));
     REQUIRE(must(rig->list("")) == Sizes{{"k2", 1}});
+}
+
+TEST_CASE("Aborting leaves an object that is complete", "[store]") {
+    const auto rig = every_store();
+    must(rig->put("first", "x"));  // shows whether the store takes a CRC-32C
+    const Upload upload = must(rig->begin("a b+c=d"));
+    must(rig->complete(upload, {must(rig->put_part(upload, 1, "y"))}));
+    must(rig->abort(upload.key));
+    REQUIRE(must(rig->get(upload.key)) == "y");
+}
+
+TEST_CASE("A plain store shows its clock, the versions of its objects, and no rule", "[store]") {
+    const auto rig = every_store();
+    const Status asked = rig->call<void>(&Store::ask_for_rules);
+    REQUIRE(asked.has_value() != rig->store().name().starts_with("az://"));
+    must(rig->put("a", "x"));
+    REQUIRE(!must(rig->call<Listing>(&Store::list, "", "")).objects.at(0).version.empty());
+    must(rig->remove({"a"}));
+    const Observations& seen = rig->store().observed();
+    REQUIRE(seen.rules.all() == std::vector<std::string>());
+    REQUIRE(seen.clock.has_value() != rig->store().name().starts_with("file://"));
+    REQUIRE((seen.reads.last_success && seen.writes.last_success && seen.removals.last_success));
 }
 
 TEST_CASE("Calls above the bound are busy", "[store]") {

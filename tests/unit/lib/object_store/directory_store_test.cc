@@ -33,6 +33,30 @@ TEST_CASE("A missing directory is reported, and is not made") {
     REQUIRE(fs::is_empty(rig.outside));
 }
 
+TEST_CASE("A mount point whose mount has gone is not an empty store") {
+    RealDirectoryRig rig;
+    must(rig.put("a/b", "x"));
+    fs::remove(rig.root + "/.unfinished");  // as a cleaner of empty directories does
+    must(rig.put("a/c", "y"));
+    fs::rename(rig.root, rig.outside + "/away");
+    fs::create_directory(rig.root);
+    const std::string words = "its mount seems to be gone";
+    must_fail(rig.put("a/d", "x"), Errc::invalid_argument, words);
+    must_fail(rig.get("a/b"), Errc::invalid_argument, words);
+    must_fail(rig.list("a/"), Errc::invalid_argument, words);
+    must_fail(rig.remove({"a/b"}), Errc::invalid_argument, words);
+    must_fail(rig.begin("a/d"), Errc::invalid_argument, words);
+    REQUIRE(fs::is_empty(rig.root));
+    SECTION("it comes back") {
+        fs::rename(rig.outside + "/away", rig.root);
+        REQUIRE(must(rig.get("a/b")) == "x");
+    }
+    SECTION("it was emptied on purpose") {
+        fs::create_directory(rig.root + "/.unfinished");
+        must(rig.put("a/d", "x"));
+    }
+}
+
 TEST_CASE("A file in place of the directory is not an empty store") {
     RealDirectoryRig rig;
     fs::remove(rig.root);

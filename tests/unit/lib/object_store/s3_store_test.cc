@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "lib/object_store/http_store.h"
 #include "tests/unit/lib/object_store/store_rigs.h"
 
 namespace millrace::object_store::s3_store_test {
@@ -269,7 +270,9 @@ TEST_CASE("A credentials file is read again after a while, and after a refusal")
     must(rig.put("a", "x"));
     rig.world.run_for(31s);
     save("three");
-    rig.answer_always({.headers = {{"etag", "1"}}});  // the old key is not refused
+    // The old key is not refused.
+    rig.answer_always(
+        {.headers = {{"etag", "1"}, checksum_header(Checksum::crc32c, as_bytes("x"))}});
     must(rig.put("a", "x"));
     rig.world.run_for(500ms);
     rig.faults.intercept = nullptr;
