@@ -1,10 +1,11 @@
 // What a broker reads of tiered storage. The first byte chooses: a manifest, a page, an index, a
-// head, a key or the mark of a log. The first three get a valid envelope, so that the search gets
+// head or a roll, a key or the mark of a log. The first three get a valid envelope, so that the search gets
 // past its checksum.
 #include "broker/log/format/tier_mark.h"
 #include "broker/tier/format/envelope.h"
 #include "broker/tier/format/head.h"
 #include "broker/tier/format/lineage.h"
+#include "broker/tier/format/roll_call.h"
 #include "broker/tier/format/segment_index.h"
 #include "lib/base/check.h"
 #include "tests/fuzz/fuzz_input.h"
@@ -50,6 +51,10 @@ void check_index(BytesView content) {
 void check_text(std::size_t choice, std::string_view text) {
     if (const auto head = decode_head(as_bytes(text)); choice == 0 && head) {
         CHECK(encode_head(decode_head(encode_head(*head)).value()) == encode_head(*head));
+    }
+    if (choice == 0) {
+        const Roll roll = decode_roll(as_bytes(text));
+        CHECK(compare_roll(roll, {std::string(text)}).next_number > 0);
     }
     if (const auto name = parse_key("", text); choice == 1 && name) {
         CHECK(key_of("", *name) == text, "two keys have the same name");
