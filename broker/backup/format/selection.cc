@@ -85,6 +85,11 @@ class CutSelector {
             CO_TRY(co_await find_topic());
             CO_TRY(co_await find_cut_of_topic());
         }
+        if (x_latest != latest && x_latest.number < CO_TRY(co_await x_backup.window()).first) {
+            CO_TRY(object(fmt::format(
+                "the last cuts with the topic {} have left the window. --cut {} takes its state of {}",
+                x_found.topic, x_latest.number, exact_time(x_latest.time_ms))));
+        }
         if (x_found.cut != x_latest) {
             CO_TRY(co_await check_later_cuts());
         }
@@ -131,13 +136,15 @@ class CutSelector {
     // The latest comes first.
     Job<std::vector<kafka::CutDeparture>> find_namesakes() {
         const Cut& anchor = *CO_TRY(co_await load(x_latest));
+        const kafka::Uuid id = topic_named(anchor, x_command.topic);
         std::vector<kafka::CutDeparture> found;
-        if (wants_latest() && !anchor.header.void_ranges.empty()) {
+        if (wants_latest() &&
+            (!anchor.header.void_ranges.empty() ||
+             (id.is_zero() && departures_named(anchor, x_command.topic).empty()))) {
             found = CO_TRY(co_await read_catalogue(x_backup, x_found.cuts)).named(x_command.topic);
         } else if (x_command.cut < 0) {
             found = departures_named(anchor, x_command.topic);
         }
-        const kafka::Uuid id = topic_named(anchor, x_command.topic);
         std::erase_if(found, [&](const auto& gone) {
             return gone.topic_id == id || gone.last_number < x_found.cuts.front().number;
         });
@@ -220,7 +227,8 @@ class CutSelector {
         const bool loses = CO_TRY(co_await may_have_more(x_latest, x_found.cut));
         const std::string later = fmt::format(
             "cuts after {}, up to {}, are partial{}", x_found.cut.describe(), x_latest.describe(),
-            loses ? ", and have records or topics that it lacks" : " and add no record");
+            loses ? ", and have records or topics that it lacks"
+                  : ", and add no record, but may have deletions or other settings");
         const Shared<Cut>& chosen = x_loaded[x_found.cut];
         if (!loses ||
             (wants_latest() && x_command.topic.empty() &&
@@ -263,8 +271,9 @@ class CutSelector {
             {x_latest.time_ms, x_current.cut == x_latest ? x_current.until_ms : -1,
              header && header->previous_number == x_latest.number ? header->previous_until_ms
                                                                   : -1});
+        const bool lacks_cuts = header && header->previous_number > x_latest.number;
         if (time_ms - until <= 2 * interval_of(own) + kRoundDelayMs ||
-            !CO_TRY(co_await may_have_more(*next, x_latest))) {
+            (!lacks_cuts && !CO_TRY(co_await may_have_more(*next, x_latest)))) {
             co_return {};
         }
         if (header && header->interval_ms < 0) {
@@ -275,8 +284,8 @@ class CutSelector {
             co_return {};
         }
         co_return object(fmt::format(
-            "no cut shows the state at {}: the backup has a gap from {} to {}, in which records "
-            "were written. --cut {} takes the state before it, and --cut {} the one after it",
+            "no cut shows the state at {}: the backup has a gap from {} to {}, in which the "
+            "cluster has changed. --cut {} takes the state before it, and --cut {} the one after it",
             exact_time(time_ms), exact_time(until), exact_time(next->time_ms), x_latest.number,
             next->number));
     }

@@ -320,7 +320,7 @@ Job<CommandResponse> preview_restore(ControlContext& context, archive::Command c
 Job<CommandResponse> cancel_restore(ControlContext& context, archive::Command command,
                                     const events::Asker& by) {
     kafka::RestoreOrder cancelled;
-    CO_TRY(co_await context.watch.change(context.znodes, [&](kafka::BackupRecord& record) -> Status {
+    const auto edit = [&](kafka::BackupRecord& record) -> Status {
         const auto found = std::ranges::find_if(record.restores, [&](const auto& order) {
             return is_running(order) && order.new_name == command.new_name;
         });
@@ -339,7 +339,8 @@ Job<CommandResponse> cancel_restore(ControlContext& context, archive::Command co
         }
         cancelled = *found;
         return {};
-    }));
+    };
+    CO_TRY(co_await context.watch.change(context.znodes, edit));
     context.services.events.emit(restore_event(cancelled, by));
     co_return CommandResponse{.restore_id = cancelled.id, .cut = cut_of(cancelled).summary()};
 }

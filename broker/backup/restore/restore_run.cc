@@ -29,7 +29,7 @@ Result<T> ending_on_damage(Result<T> result) {
         return fail(
             Errc::already_exists,
             fmt::format(
-                "the backup is damaged: {}. --skip-damaged restores all but the lost offsets",
+                "the backup is damaged, or the cut has expired: {}. --skip-damaged restores all but the lost offsets",
                 result.error().message));
     }
     return result;
@@ -365,27 +365,34 @@ Job<> RestoreRun::copy() {
     });
 }
 
+// All records are copied, so a cut that is lost by now must not keep the topics closed.
 Job<> RestoreRun::open() {
-    CO_TRY(co_await x_survey.load());
+    const Status loaded = co_await x_survey.load();
+    if (!loaded && !archive::is_damage(loaded.error())) {
+        co_return loaded;
+    }
     CO_TRY(co_await check_topic_exists());
-    auto next = x_survey.topics().begin();
-    CO_TRY(co_await jobs::in_parallel(
-        x_survey.topics().size(), kTopicsWrittenAtOnce, [&](std::size_t /*number*/) {
-            const archive::Topic& topic = *(next++)->second;
-            const auto mirror =
-                is_whole(x_order) ? topic.setting(settings::kMirrorSetting) : std::nullopt;
-            return change_settings(
-                x_context.znodes,
-                controller::paths::topic_entity(is_whole(x_order) ? topic.name : x_order.new_name),
-                [mirror](controller::ConfigMap& config) {
-                    if (config.erase(std::string(settings::kRestoreSetting)) > 0 && mirror) {
-                        config.emplace(settings::kMirrorSetting, *mirror);
-                    }
-                });
-        }));
+    const auto names = CO_TRY(co_await find_created_topics());
+    CO_TRY(co_await jobs::in_parallel(names.size(), kTopicsWrittenAtOnce, [&](std::size_t i) {
+        const archive::Topic* topic =
+            loaded && is_whole(x_order) ? x_survey.cut().find(names[i]) : nullptr;
+        const auto mirror = topic ? topic->setting(settings::kMirrorSetting) : std::nullopt;
+        return change_settings(
+            x_context.znodes, controller::paths::topic_entity(names[i]),
+            [mirror](controller::ConfigMap& config) {
+                if (config.erase(std::string(settings::kRestoreSetting)) > 0 && mirror) {
+                    config.emplace(settings::kMirrorSetting, *mirror);
+                }
+            });
+    }));
     CO_TRY(co_await import_links(x_context.znodes, x_survey.nodes()));
     const bool has_pin = !x_order.terms.is_read_only;
-    CO_TRY(co_await update([this](kafka::RestoreOrder& order) {
+    CO_TRY(co_await update([&](kafka::RestoreOrder& order) {
+        if (!loaded && is_whole(order)) {
+            order.report.push_back(
+                "Links may be missing, and their mirrors may be ordinary topics: " +
+                loaded.error().message + ".");
+        }
         order.state = name_of(is_whole(order) ? RestoreState::unconfirmed : RestoreState::done);
         order.opened_ms = x_context.broker.now_ms();
     }));
@@ -396,7 +403,7 @@ Job<> RestoreRun::open() {
     co_return {};
 }
 
-// It needs no cut, since that may be unreadable. No client has had access to these topics.
+// Those that are still closed to clients. It needs no cut, since that may be unreadable.
 Job<std::vector<std::string>> RestoreRun::find_created_topics() {
     namespace paths = controller::paths;
     CO_TRY(co_await x_context.znodes.sync());

@@ -191,6 +191,11 @@ Job<> RestoreSurvey::check_records(archive::CutCheck& checks, RestorePlan& plan)
                 : "All records to be copied were read, and are intact.");
         co_return {};
     }
+    // Without a pin, the objects may have been collected.
+    if ((x_order.terms.is_read_only || x_context.watch.find(x_order.id) == nullptr) &&
+        !CO_TRY(co_await x_backup.window()).keeps(x_cut->name.number)) {
+        co_return fail(Errc::already_exists, x_cut->name.describe() + " has just left the window");
+    }
     plan.lost = joined(std::move(findings.lost));
     for (const kafka::LostRange& range : plan.lost | std::views::take(kLostRangesShown)) {
         plan.sentences.push_back(fmt::format("Lost to damage: {}.", lost_text(read, range)));

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/backup/restore/intact_reader.h"
 #include "broker/backup/restore/restore_plan.h"
 #include "broker/link/partition/mirror_record.h"
 #include "broker/metadata/history.h"
@@ -149,6 +150,54 @@ TEST_CASE("Restored topics are closed, and spread over the brokers that there ar
             controller::ConfigMap({{"millrace.restore", "10000"}, {"retention.ms", "5"}}));
     const kafka::RestoreOrder one{.source_topic_id = topics.begin()->first, .new_name = "again"};
     REQUIRE(plan_topics(one, topics, {{7, ""}}).at(0).configs.at("retention.ms") == "-1");
+}
+
+TEST_CASE("A topic's offsets are the latest ones that were committed") {
+    TopicOffsets offsets("t");
+    const group::OffsetKey key{"g", {"t", kafka::PartitionId(0)}};
+    const auto commit = [&](std::int64_t offset, std::int64_t producer = -1) {
+        REQUIRE(offsets.replay(batch_of(
+            group::encode_offset_key(key), group::encode_offset_value({.offset = offset}),
+            {.producer_id = kafka::ProducerId(producer), .transactional = producer >= 0})));
+        return offsets.committed().at(key).offset;
+    };
+    const auto end = [&](std::int64_t producer, bool commits) {
+        REQUIRE(offsets.replay(kafka::end_transaction_batch(
+            {.producer_id = kafka::ProducerId(producer), .commit = commits})));
+        return offsets.committed().at(key).offset;
+    };
+    REQUIRE(commit(1) == 1);
+    REQUIRE(commit(2, 7) == 1);
+    REQUIRE(end(7, false) == 1);
+    REQUIRE(commit(3, 7) == 1);
+    REQUIRE(end(7, true) == 3);
+    REQUIRE(commit(4, 7) == 3);
+    REQUIRE(commit(5) == 5);
+    REQUIRE(end(7, true) == 5);
+    REQUIRE(offsets.replay(batch_of(group::encode_offset_key(key), std::nullopt)));
+    REQUIRE(offsets.committed().at(key).offset == -1);
+}
+
+TEST_CASE("Lost ranges are joined within their partitions") {
+    const LostRanges all = joined({{{}, 1, 9, 12}, {{}, 0, 5, 9}, {{}, 0, 2, 5}, {{}, 0, 20, 20}});
+    REQUIRE(all == LostRanges{{{}, 0, 2, 9}, {{}, 1, 9, 12}});
+    REQUIRE(lost_in(all, {{}, 1}) == LostRanges{all.back()});
+    REQUIRE(lost_in(all, {{}, 2}).empty());
+}
+
+TEST_CASE("A topic keeps the original's default only where the new one deletes more") {
+    const auto retention_with = [](const char* was, const char* is, const archive::Topic& topic) {
+        const archive::Cut cut{
+            .topics = {{kafka::Uuid(), std::make_shared<const archive::Topic>(topic)}}};
+        const auto topics =
+            topics_to_restore({}, cut, {ChangedDefault{"log.retention.ms", was, is}});
+        return std::string(topics.begin()->second->setting("retention.ms").value_or("none"));
+    };
+    REQUIRE(retention_with("-1", "5", {"t"}) == "-1");
+    REQUIRE(retention_with("9", "5", {"t"}) == "9");
+    REQUIRE(retention_with("5", "9", {"t"}) == "none");
+    REQUIRE(retention_with("5", "-1", {"t"}) == "none");
+    REQUIRE(retention_with("9", "5", {"t", 1, {{to_bytes("retention.ms"), to_bytes("2")}}}) == "2");
 }
 
 }  // namespace endings_test

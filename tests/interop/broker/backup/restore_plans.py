@@ -1,0 +1,319 @@
+#!/usr/bin/env python3
+"""A restore has a plan, gives what was asked for or refuses, and has a way around each obstacle. The store is a directory.
+
+Usage: restore_plans.py BIN [PART...]
+"""
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+
+from harness.failing_disks import folder_of_images, mount, run
+from harness.faults.wall_clock import WallClock
+from harness.servers.aged_processes import flip
+from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, Backups, backed_up, now_millis, restore_target
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
+
+GAP_MILLIS = 3_500  # more than a cut may be late
+
+
+def command(rig, site, *words):
+    return [rig.binaries / "millrace", "backup", *map(str, words), "--bootstrap-server", site.addresses]
+
+
+def expect(rig, site, what, status, texts, *words):
+    done = subprocess.run(command(rig, site, *words), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
+    printed = done.stdout + done.stderr
+    assert done.returncode == status and all(text in printed for text in texts), f"{what}: status {done.returncode}: {printed}"
+    rig.passed(what)
+    return printed if status else done.stdout
+
+
+def original(rig, count=1, settings=()):
+    store = Directory(rig.folder / "bucket")
+    return store, *backed_up(rig, store, count, settings)
+
+
+def files_with(store, word):
+    files = [store.folder / key for key in store.objects()]
+    found = [file for file in files if word.encode() in file.read_bytes()]
+    assert found, f"no object has {word}"
+    return found
+
+
+def damage(store, word):
+    for file in files_with(store, word):
+        flip(file, file.read_bytes().index(word.encode()))
+
+
+def write_cuts(site, backups, place, *values):
+    for value in values:
+        site.write(place, value)
+        backups.await_cut()
+
+
+def pass_time():
+    until = now_millis() + GAP_MILLIS
+    wait(lambda: now_millis() > until, "time passes")
+
+
+def dry_run(rig):
+    store, site, backups = original(rig)
+    for name in "kept", "scratch":
+        site.write(site.create(name), name)
+    cut = backups.await_cut()
+    site.kill()
+    target, backups = restore_target(rig, store)
+    objects = store.objects()
+    expect(rig, target, "a mistyped name is not ignored", 1, ["no topic scrach"], "restore", "--exclude=scrach")
+    plan = json.loads(expect(rig, target, "a dry run has the cut and the bytes", 0, [f"cut {cut['number']} of", "free space"],
+                             "restore", "--dry-run", "--json", "--exclude=scratch"))
+    rig.checks.equal("it changes nothing", (store.objects(), target.topics(), backups.describe()["restores"]), (objects, {}, []))
+    expect(rig, target, "the real run prints the same plan", 0, [note.partition("free space")[0] for note in plan["notes"]],
+           "restore", "--exclude=scratch")
+    rig.checks.equal("one topic is left out", (list(target.topics()), target.values("kept-0")), (["kept"], ["kept"]))
+
+
+def around_damage(rig):
+    store, site, backups = original(rig, 2)
+    lost = {"first": [0], "middle": [1], "last": [2], "all": [0, 1, 2], "none": []}
+    places = {name: site.create(name) for name in lost}
+    for offset in range(3):
+        for name, place in places.items():
+            site.write(place, f"{name}-record-{offset}")
+        site.commit("readers", places["none"], offset)
+        backups.await_cut()
+    site.kill()
+    for name, offsets in lost.items():
+        for offset in offsets:
+            damage(store, f"{name}-record-{offset}")
+    target, backups = restore_target(rig, store, 2, BACKUP)
+    named = [f"offsets {offsets[0]} to {offsets[-1]} of {places[name]}" for name, offsets in lost.items() if offsets]
+    expect(rig, target, "a dry run names the lost offsets", 1, [*named, "--skip-damaged"], "restore", "--dry-run")
+    expect(rig, target, "damage in topics that are left out is no obstacle", 0, [], "restore", "--dry-run",
+           "--exclude=first,middle", "--exclude=last,all")
+    expect(rig, target, "a quick restore ends when it meets damage", 1, ["the backup is damaged"], "restore", "--quick")
+    rig.checks.equal("it leaves no topic and no pin", (target.topics(), [key for key in store.objects() if "/pins/" in key]), ({}, []))
+    expect(rig, target, "the same cluster restores the rest", 0, named, "restore", "--skip-damaged")
+    target.restart()
+    for name, place in places.items():
+        target.write(place, f"{name}-record-3")
+        wanted = [f"{offset} {name}-record-{offset}" for offset in range(4) if offset not in lost[name]]
+        rig.checks.equal(f"{name} has the other records at their offsets",
+                         target.cluster.kcat("-C", "-e", "-t", name, "-f", "%o %s\n").stdout.splitlines(), wanted)
+    rig.checks.equal("the group has its offset", target.committed("readers"), {places["none"]: 2})
+    backups.await_cut()
+    expect(rig, target, "logs with lost offsets are backed up", 0, [], "verify")
+
+
+def around_lost_segment(rig):
+    store, site, backups = original(rig)
+    site.fill(place := site.create("events", settings=TIERED))
+    site.await_remote(place)
+    write_cuts(site, backups, place, "last")
+    records, segments = site.records(place), remote_segments(store, site.prefix(place))
+    site.kill()
+    (store.folder / segments[1][1]).unlink()
+    first, end = segments[1][0], segments[2][0]
+    target, _ = restore_target(rig, store)
+    expect(rig, target, "a lost segment is named", 0, [f"offsets {first} to {end - 1} of {place}"], "restore", "--skip-damaged")
+    expect(rig, target, "the restore is confirmed", 0, [], "confirm")
+    target.await_remote(place)
+    rig.checks.equal("the others are back, and tiered again", target.records(place), [one for one in records if not first <= one[0] < end])
+
+
+def partial_cuts(rig):
+    store, site, backups = original(rig, 2, ["min.insync.replicas=1", "default.replication.factor=1"])
+    site.create("events", 2)
+    online, offline = sorted(site.places("events"), key=lambda place: site.leader(place).id != site.cluster.controller())
+    write_cuts(site, backups, online, "early")
+    site.leader(offline).stop()
+    backups.wait(lambda found: found["missed_count"], "a cut misses the partition")
+    site.write(online, "late")
+    found = backups.wait(lambda found: not found["last_cut"]["is_whole"] and found, "a partial cut has the record")
+    choices = ["--allow-partial", f"--cut {found['last_whole_cut']['number']}"]
+    expect(rig, site, "a topic does not go back unasked", 1, choices, "restore", "--topic=events", "--as=again")
+    target, _ = restore_target(rig, store)
+    order = "restore", f"--time={found['last_cut']['time_ms']}"
+    expect(rig, target, "nor does a cluster", 1, choices, *order)
+    expect(rig, target, "the partial cut is taken on request", 0, [f"{offline} ends at offset 0"], *order, "--allow-partial")
+    rig.checks.equal("it has both records", target.values(online), ["early", "late"])
+
+
+def times(rig):
+    store, site, backups = original(rig)
+    write_cuts(site, backups, place := site.create("events"), "early")
+    pass_time()
+    idle = now_millis()
+    write_cuts(site, backups, place, "second")
+    site.restart("millrace.backup.enable=false")
+    site.write(place, "unseen")
+    pass_time()
+    gap = now_millis()
+    site.restart("millrace.backup.enable=true")
+    backups.await_cut()
+    order = "restore", "--topic=events", "--as=again"
+    expect(rig, site, "a time without a backup is refused", 1, ["has a gap", "--cut"], *order, f"--time={gap}")
+    expect(rig, site, "a time without changes is not", 0, [], *order, f"--time={idle}")
+    rig.checks.equal("it has the records of that time", site.values("again-0"), ["early"])
+    until = json.loads(expect(rig, site, "the status names a time", 0, [], "status", "--wait", "--json"))["whole_at_ms"]
+    expect(rig, site, "verify accepts it", 0, [], "verify", f"--time={until}")
+    site.kill()
+    expect(rig, restore_target(rig, store)[0], "and so does another cluster", 0, [], "restore", f"--time={until}")
+
+
+def clock_behind(rig):
+    site = rig.new_site(Directory(rig.folder / "bucket").properties(), 1, BACKUP)
+    clock, backups = WallClock(rig.folder, *site.brokers), Backups(site.start().router)
+    write_cuts(site, backups, place := site.create("events"), "good")
+    when = now_millis()
+    clock.put_off(-3600)
+    site.write(place, "garbage")
+    backups.wait(lambda found: found["last_cut"]["time_ms"] < when - 60_000, "a cut has the wrong time")
+    clock.put_off(0)
+    backups.await_cut()
+    expect(rig, site, "a time before the jump is restored", 0, [], "restore", "--topic=events", "--as=again", f"--time={when}")
+    rig.checks.equal("it has no later record", site.values("again-0"), ["good"])
+
+
+def wrong_topic_deleted(rig):
+    _, site, backups = original(rig, 2)
+    site.write(place := site.create("orders"), "tea", "milk", "bread")
+    site.commit("billing", place, 2)
+    site.delete("orders")
+    site.create("orders")
+    backups.await_cut()
+    text = expect(rig, site, "a name with two topics is refused", 1, ["2 topics"], "restore", "--topic=orders", "--as=again")
+    order = "restore", "--topic=" + re.search(r"--topic (\S+) for the one that was deleted", text)[1], "--as=orders", "--with-offsets"
+    site.delete("orders")
+    site.create("other")
+    member = rig.stack.enter_context(subprocess.Popen(["kcat", "-q", "-b", site.addresses, "-G", "billing", "other"]))
+    rig.stack.callback(member.kill)
+    wait(lambda: site.router.call(("group", "billing"), "DescribeGroups", 0, groups=["billing"])["groups"][0]["members"], "a member joins")
+    expect(rig, site, "the deleted one is ordered by its id", 0, [], *order, "--no-wait")
+    backups.wait(lambda found: "group billing" in found["restores"][-1]["problem"], "the restore waits for the group to be empty")
+    expect(rig, site, "it is cancelled", 0, ["it was cancelled"], "cancel", "--as=orders")
+    wait(lambda: "orders" not in site.topics(), "its topic is gone")
+    member.terminate()
+    expect(rig, site, "without members it ends", 0, ["offsets of 1 group"], *order)
+    rig.checks.equal("records and offsets are back", (site.values(place), site.committed("billing")),
+                     (["tea", "milk", "bread"], {place: 2}))
+    expect(rig, site, "a restore that has ended is not cancelled", 1, ["no topic is being restored"], "cancel", "--as=orders")
+
+
+def cancelled_cluster(rig):
+    """An object that cannot be read makes the restore wait, since that says nothing about its content."""
+    store, site, backups = original(rig)
+    write_cuts(site, backups, site.create("events"), "unreadable")
+    site.kill()
+    for file in files_with(store, "unreadable"):
+        file.unlink()
+        file.symlink_to(file)
+    target, backups = restore_target(rig, store)
+    backups.run("restore")
+    backups.wait(lambda found: found["restores"][-1]["problem"], "the restore waits")
+    expect(rig, target, "it is cancelled", 0, ["it was cancelled"], "cancel")
+    rig.checks.check("the cluster waits for the next one", backups.describe()["is_closed"])
+    expect(rig, target, "which may differ", 0, [], "restore", "--exclude=events")
+
+
+def without_secret(rig):
+    store, site, backups = original(rig)
+    site.commit("readers", place := site.create("events"), 0)
+    write_cuts(site, backups, place, "record")
+    target, _ = restore_target(rig, store, settings=["millrace.backup.secret=another-secret-than-that"])
+    expect(rig, target, "a wrong secret is refused", 1, ["--without-secret"], "restore")
+    expect(rig, target, "the report says what is lacking", 0, ["Users, ACLs"], "restore", "--without-secret")
+    rig.checks.equal("records and offsets are back", (target.values(place), target.committed("readers")), (["record"], {place: 0}))
+
+
+def defaults(rig):
+    store, site, backups = original(rig, settings=["log.retention.ms=-1", "log.initial.task.delay.ms=600000"])
+    site.write(site.create("brief", settings={"retention.ms": "1"}), "one", "two")
+    write_cuts(site, backups, site.create("lasting"), "record")
+    target, backups = restore_target(rig, store, settings=["log.retention.ms=1"])
+    expect(rig, target, "the plan names a default that differs", 0, ["had log.retention.ms=-1, and these have 1."], "restore")
+    rig.checks.equal("the topics keep their retention", [target.settings(name)["retention.ms"] for name in ("brief", "lasting")],
+                     ["1", "-1"])
+    forecast = "brief: retention.ms=1 would delete up to 2 records.\n"
+    rig.checks.equal("confirm shows what it deletes", expect(rig, target, "in a dry run", 0, [], "confirm", "--dry-run"), forecast)
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"n\n")
+    asked = subprocess.run(command(rig, target, "confirm"), stdin=terminal, stdout=terminal, stderr=terminal, timeout=60, check=False)
+    rig.checks.equal("on a terminal it asks", (asked.returncode, backups.describe()["restores"][-1]["state"]), (1, "unconfirmed"))
+    expect(rig, target, "in a script it does not", 0, [forecast], "confirm")
+
+
+def drills(rig):
+    store, site, backups = original(rig, settings=["millrace.backup.name=production"])
+    write_cuts(site, backups, place := site.create("events"), "record")
+    source, epochs = site.cluster_id(), []
+    for confirms in False, True, False:
+        target, of_target = restore_target(rig, store, settings=BACKUP)
+        of_target.restore(source=source)
+        if confirms:
+            of_target.confirm()
+        of_target.await_cut()
+        epochs.append(target.leader_epoch(place))
+        target.kill()
+    rig.checks.check("only a confirmed restore costs the next one a full step of epochs",
+                     0 < epochs[1] - epochs[0] < EPOCH_DISTANCE / 10 < epochs[2] - epochs[1], epochs)
+    text = expect(rig, site, "list has the name", 0, ["production"], "list")
+    rig.checks.equal("and tells drills from restores", (text.count(f"restored from cluster {source}"), text.count("drill")), (3, 2))
+
+
+def other_buckets(rig):
+    root = rig.stack.enter_context(folder_of_images())
+    store, site, backups = original(rig)
+    site.fill(place := site.create("events", settings=TIERED))
+    site.await_remote(place)
+    write_cuts(site, backups, place, "last")
+    records = site.records(place)
+    site.kill()
+    objects, own = store.objects(), Directory(rig.folder / "own")
+    locked = Directory(mount(rig.stack, root / "locked", "mount", "--bind", "-o", "ro", store.folder))
+    drill, _ = restore_target(rig, locked)
+    expect(rig, drill, "a bucket that denies writes is only read", 0, ["only read", "copied to the disks"], "restore")
+    target, backups = restore_target(rig, own, settings=[*BACKUP, f"millrace.restore.bucket.url=file://{store.folder}"])
+    expect(rig, target, "a source has its own settings", 0, ["events"], "list")
+    expect(rig, target, "it is only read on request", 0, ["only read"], "restore", "--read-only")
+    backups.confirm()
+    backups.await_cut()
+    target.await_remote(place)
+    rig.checks.equal("the source is unchanged", store.objects(), objects)
+    for key in objects:
+        (store.folder / key).unlink()
+    rig.checks.equal("neither cluster needs it any more", [drill.records(place), target.records(place)], [records] * 2)
+
+
+def tiered_records_need_room(rig):
+    volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=20m", "tmpfs")
+    store, site, backups = original(rig)
+    place = site.create("events", settings={**TIERED, "segment.bytes": "1048576"})
+    site.cluster.kcat("-P", "-t", "events", "-Xacks=all", lines=("r" * 999 + "\n") * 30_000).check_returncode()
+    site.await_remote(place)
+    write_cuts(site, backups, place, "last")
+    target = rig.new_site(store.properties(), 1, EXPECTS_RESTORE)
+    target.brokers[0].data = volume / "logs"
+    expect(rig, target.start(), "segments that stay in the bucket need no room", 0, ["stay in the bucket"], "restore", "--dry-run")
+    expect(rig, target, "copies that do not fit are refused", 1, ["bytes of disk space"], "restore", "--read-only")
+    target.restart("remote.log.storage.system.enable=false")
+    expect(rig, target, "also without tiering", 1, ["bytes of disk space", "lack remote.log.storage.system.enable"], "restore")
+    target.restart("remote.log.storage.system.enable=true", "millrace.restore.expected=false", "millrace.retention.hold=true")
+    order = "restore", "--topic=events", "--timeout=60"
+    expect(rig, target, "and where a hold keeps segments on the disk", 1, ["bytes of disk space"], *order, "--as=again")
+    rig.checks.equal("no topic was created", target.topics(), {})
+    target.restart("millrace.retention.hold=false")
+    expect(rig, target, "a topic that is tiered while it is copied fits", 0, [], *order, "--as=again")
+    run("mount", "-o", "remount,size=100m", volume)
+    expect(rig, target, "and a larger volume takes a whole copy", 0, [], *order, "--as=copy", "--read-only")
+
+
+PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, wrong_topic_deleted, cancelled_cluster,
+         without_secret, defaults, drills, other_buckets, tiered_records_need_room]
+
+if __name__ == "__main__":
+    sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))
