@@ -63,6 +63,14 @@ json backup_json(const ClusterBackup& backup) {
                    {"too_old", backup.is_too_old()},
                    {"last_cut", cut_json(described.last_cut)},
                    {"last_whole_cut", cut_json(described.last_whole_cut)},
+                   {"restorable_from", described.restorable_from_ms},
+                   {"restorable_until", described.restorable_until_ms},
+                   {"verified_at", described.verified_at_ms},
+                   {"all_read_at", described.all_read_at_ms},
+                   {"key", described.key_fingerprint},
+                   {"key_since", described.key_since_ms},
+                   {"warnings", json(described.warnings)},
+                   {"bucket_rules", json(described.bucket_rules)},
                    {"missed_count", knows_missed ? described.missed_count : kUnknown},
                    {"missed", json(described.missed)}});
 }

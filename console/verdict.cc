@@ -189,6 +189,8 @@ void add_backup(const ClusterBackup& backup, Problems& found) {
     } else if (described.missed_count > 0) {
         add(fmt::format("The last cut of the backup has missed {}.",
                         counted(described.missed_count, "partition")));
+    } else if (!described.warnings.empty()) {
+        add("The backup has a warning.");
     }
 }
 

@@ -236,9 +236,13 @@ BROKERS = [
     *PROCESS,
     graph("Age of the backup", "The age of the last whole cut. A restore would lose the records of this time. A gap means that the backup is "
           "off or has no whole cut.", "s", of_backup("age_seconds", "age")),
+    graph("Checks of the backup", "How far back a restore can go, and the time since the controller has verified that.", "s",
+          *(line(f"time() - max({BACKUP}{name}_timestamp_seconds{{@}})", name.replace("_", " "))
+            for name in ("restorable_from", "restorable_until", "verified", "all_read"))),
     graph("Backup trouble", "The partitions that the last cut has missed, and 1 for any other trouble. millrace backup status has the causes.",
           "short", of_backup("missed_partitions", "missed partitions"), of_backup("age_unknown", "no whole cut"),
-          of_backup("problem", "problem"), of_backup("conflict", "conflict"), of_backup("restore_unconfirmed", "restore unconfirmed")),
+          of_backup("problem", "problem"), of_backup("warnings", "warnings"), of_backup("bucket_rules", "rules of the bucket"),
+          of_backup("conflict", "conflict"), of_backup("restore_unconfirmed", "restore unconfirmed")),
     graph("Hold for a cut, 99th percentile", "The time for which each broker answers no producer while a cut is taken.", "s",
           lines(BACKUP + 'hold_seconds{@,quantile="0.99"}')),
     graph("Traffic of the backup", "The bytes that each broker uploads for cuts, and those that it copies in a restore.", "Bps",

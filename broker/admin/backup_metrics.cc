@@ -61,6 +61,44 @@ void write_cuts(const kafka::DescribeBackupResponse& backup, WallTime now,
                !backup.problem.empty());
 }
 
+struct EvidenceTime {
+    std::string_view name;
+    std::int64_t kafka::DescribeBackupResponse::* value;
+    std::string_view help;
+};
+constexpr auto kEvidenceTimes = std::to_array<EvidenceTime>({
+    {"millrace_backup_restorable_from_timestamp_seconds",
+     &kafka::DescribeBackupResponse::restorable_from_ms,
+     "The earliest time from which on all whole cuts can be restored; only while known."},
+    {"millrace_backup_restorable_until_timestamp_seconds",
+     &kafka::DescribeBackupResponse::restorable_until_ms,
+     "The latest time that can be restored; only while known."},
+    {"millrace_backup_verified_timestamp_seconds", &kafka::DescribeBackupResponse::verified_at_ms,
+     "When the last check began that found the newest cut intact; only while known."},
+    {"millrace_backup_all_read_timestamp_seconds", &kafka::DescribeBackupResponse::all_read_at_ms,
+     "Since this time the checks have read all older objects; only while known."},
+});
+
+void write_evidence(const kafka::DescribeBackupResponse& backup, runtime::MetricText& out) {
+    for (const EvidenceTime& time : kEvidenceTimes) {
+        out.family(time.name, time.help);
+        if (backup.*time.value >= 0) {
+            out.sample("", backup.*time.value / to_millis(1s));
+        }
+    }
+    out.family("millrace_backup_key_info",
+               "Always 1; the label identifies the key of the last cut.");
+    if (!backup.key_fingerprint.empty()) {
+        out.sample(runtime::label("fingerprint", backup.key_fingerprint), 1);
+    }
+    out.single("millrace_backup_warnings",
+               "Warnings of millrace backup status, such as earlier cuts that cannot be restored.",
+               backup.warnings.size());
+    out.single("millrace_backup_bucket_rules",
+               "Known rules of the bucket that expire, lock or version objects.",
+               backup.bucket_rules.size());
+}
+
 void write_restores(const std::vector<const DescribedRestore*>& restores,
                     runtime::MetricText& out) {
     out.single("millrace_backup_restore_unconfirmed",
@@ -112,6 +150,7 @@ void write_backup_state(const kafka::DescribeBackupResponse& backup, WallTime no
     }
     if (backup.is_enabled) {
         write_cuts(backup, now, out);
+        write_evidence(backup, out);
     }
     // A conflict also stops tiered storage, and it lasts when the backup is switched off.
     if (backup.is_enabled || backup.has_conflict) {

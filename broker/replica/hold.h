@@ -21,7 +21,12 @@ class Hold {
         }
     }
 
+    // While it is sealed, leaders refuse appends, so that the last cut before a stop has everything.
+    bool is_sealed() const { return x_is_sealed; }
+    void set_sealed(bool is_sealed) { x_is_sealed = is_sealed; }
+
  private:
+    bool x_is_sealed = false;
     bool x_is_on = false;
     std::vector<std::function<void()>> x_deferred;
 };

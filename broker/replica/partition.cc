@@ -36,6 +36,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     }
     const bool led = leads();
     const bool is_new_epoch = leadership.leader_epoch > x_leadership.leader_epoch;
+    const bool goes_on = led && leadership.leader_epoch - 1 == x_leadership.leader_epoch;
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
     x_log.durability().set_has_followers(leads() && leadership.replicas.size() > 1);
@@ -65,6 +66,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
             x_leader.isr_changed(leadership);
         }
     } else {
+        x_awaits_bucket |= !goes_on && x_around.awaits_bucket && x_around.awaits_bucket(*this);
         x_log.set_suspect(false);  // from now on its log is what counts
         x_tail.reset();
         x_has_fresh_watermark = true;
@@ -86,6 +88,14 @@ void Partition::stop() {
     tell_all();
 }
 
+bool Partition::awaits_bucket() const {
+    if (!x_awaits_bucket || !leads()) {
+        return false;
+    }
+    x_awaits_bucket = x_around.awaits_bucket && x_around.awaits_bucket(*this);
+    return x_awaits_bucket;
+}
+
 ErrorCode Partition::check_leader(std::int32_t client_epoch) const {
     const ErrorCode error = check_replica(client_epoch);
     return error == ErrorCode::none && !leads() ? ErrorCode::not_leader_or_follower : error;
@@ -98,8 +108,7 @@ ErrorCode Partition::check_replica(std::int32_t client_epoch) const {
     if (client_epoch > x_leadership.leader_epoch) {
         return ErrorCode::unknown_leader_epoch;
     }
-    if (x_around.awaits_bucket && leads() && x_log.log_end_offset() == 0 &&
-        x_log.config().mirror == log::MirrorRole::none && x_around.awaits_bucket(*this)) {
+    if (awaits_bucket()) {
         return ErrorCode::not_leader_or_follower;
     }
     const bool is_served = (leads() || follows()) && !x_log.config().serves_only_followers();
@@ -118,6 +127,14 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
                                     "only after millrace link promote or failover"};
         count_append(refused, append.records.size());
         return refused;
+    }
+    if (x_around.hold->is_sealed()) {
+        return {ErrorCode::not_enough_replicas,
+                "the broker takes no writes, because the backup takes its last cut before a stop"};
+    }
+    if (awaits_bucket()) {
+        return {ErrorCode::not_leader_or_follower,
+                "the new leader has not compared its log with the bucket"};
     }
     if (x_is_handing_over) {
         log::AppendResult refused;

@@ -322,11 +322,12 @@ void Node::make_node_features(const api::Peers& peers) {
         {.check_epoch_floor = [this](const auto& topic) { x_controller->settings_changed(topic); },
          .on_used = [this] { x_cluster->keep_producer_ids_apart(loop().random()); }});
     x_services->links = x_links.get();
-    x_tier->connect(*x_services);
+    x_tier->connect(*x_services, std::bind_front(&HistoryWatch::follow_bucket, &x_history));
     x_backups = backup::BackupService::make(
         peers, *x_services, x_znodes, *x_tier,
         {std::bind_front(&HistoryWatch::raise_epochs_above, &x_history),
-         std::bind_front(&ClusterService::set_lowest_producer_id, x_cluster.get())});
+         std::bind_front(&ClusterService::set_lowest_producer_id, x_cluster.get()),
+         [this](std::int32_t epoch) { (void)x_history.follow_bucket(epoch); }});
     x_services->backups = x_backups.get();
     x_cluster->set_restore_gate([this] { return x_backups->is_closed(); });
     x_node_features = {x_backups.get(), x_links.get(), x_tier.get()};
@@ -533,69 +534,6 @@ void Node::apply_topic_settings(const std::optional<std::string>& only) {
         set_throttled_replicas(*x_services, *only, topic_settings(*only));
     }
     x_controller->settings_changed(only);
-}
-
-void Node::stop() {
-    if (x_stopping) {
-        return;
-    }
-    x_stopping = true;
-    log_info("broker", "stopping");
-    const BrokerState before = std::exchange(x_state, BrokerState::pending_shutdown);
-    x_session.stop();
-    x_deleted_topics.stop();
-    // A broker that no controller has contacted yet leads no partitions.
-    if (before != BrokerState::running || !settings().controlled_shutdown ||
-        controller_epoch() == 0) {
-        finish_stop();
-        return;
-    }
-    x_shutdown_epoch = controller_epoch();
-    ControlledShutdown::Options options;
-    options.broker_id = broker_id();
-    // The epoch is 0 between a restore of the coordinators and the next registration.
-    if (const std::int64_t epoch = x_session.identity().broker_epoch; epoch > 0) {
-        options.broker_epoch = epoch;
-    }
-    // Without the coordinators there will be no other controller.
-    options.attempts = x_session.client().connected() ? settings().controlled_shutdown_attempts : 1;
-    options.backoff = settings().controlled_shutdown_backoff;
-    options.controller = [this] { return address_of(x_metadata.controller_id()); };
-    options.client = peer_client();
-    x_shutdown = std::make_unique<ControlledShutdown>(x_runtime, std::move(options),
-                                                      [this] { finish_stop(); });
-}
-
-void Node::finish_stop() {
-    x_state = BrokerState::shutting_down;
-    x_session.abandon();
-    x_directories.stop_cleaner();
-    x_listeners.stop();
-    detach_znodes();
-    if (x_replication != nullptr) {
-        x_dead_letters.reset();
-        std::ranges::for_each(x_node_features, &NodeFeature::stop);
-        x_replication->stop();
-        x_transactions->stop();
-        x_replicas->mover().stop();
-    }
-    const auto close_directories = x_life.guard([this] {
-        x_directories.close([this](bool all_closed) {
-            if (x_state != BrokerState::not_running) {
-                end(all_closed ? kExitOk : kExitDisk);
-            }
-        });
-    });
-    x_history.finish([this, close_directories] {
-        x_session.close([this, close_directories] { x_history.when_idle(close_directories); });
-    });
-}
-
-void Node::end(int exit_code) {
-    x_stopping = true;
-    x_state = BrokerState::not_running;
-    x_session.abandon();
-    x_on_end(exit_code);
 }
 
 }  // namespace millrace::broker::server

@@ -144,6 +144,8 @@ class Node {
     void set_broker_config();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);
+    void hand_over();
+    void take_last_cut();
     void finish_stop();
     void end(int exit_code);
 

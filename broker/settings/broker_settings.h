@@ -58,7 +58,10 @@ struct BackupSettings {
     bool expects_restore = false;
     Duration interval{};
     std::int64_t retention_ms = 0;
+    std::int64_t check_bytes = 0;
+    std::string name;
     std::string secret;
+    std::string former_secrets;
 };
 
 // Times that end a wait are at most kCenturyMs.

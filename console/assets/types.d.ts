@@ -256,6 +256,14 @@ interface Backup {
   too_old: boolean;
   last_cut: Cut | null;
   last_whole_cut: Cut | null;
+  restorable_from: Count;
+  restorable_until: Count;
+  verified_at: Count;
+  all_read_at: Count;
+  key: string;
+  key_since: Count;
+  warnings: string[];
+  bucket_rules: string[];
   missed_count: Count;
   missed: string[];
 }

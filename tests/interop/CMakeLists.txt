@@ -288,6 +288,7 @@ millrace_interop_test(tier_power 900 SUITE proof:power ${BIN} $<TARGET_FILE:rdka
 # Backups and restores.
 millrace_interop_test(backup_basics 120 QUICK ${BIN})
 millrace_interop_test(backup_faults 900 LONG ${BIN})
+millrace_interop_test(backup_evidence 600 LONG ${BIN})
 millrace_interop_test(backup_aftermath 300 LONG ${BIN})
 millrace_interop_test(backup_erasure 600 LONG ${BIN})
 millrace_interop_test(backup_aged 1200 FOREIGN LONG ${BIN})
@@ -404,6 +405,8 @@ millrace_interop_test(console_heavy_records 180 LONG ${BIN})
 millrace_interop_test(bucket_check 60 ${BIN})
 millrace_interop_test(bucket_stores.minio 600 LONG ${BIN} minio $<TARGET_FILE:lib_object_store_test>)
 millrace_interop_test(bucket_stores.garage 600 LONG ${BIN} garage $<TARGET_FILE:lib_object_store_test>)
+millrace_interop_test(bucket_stores.ceph 600 LONG ${BIN} ceph $<TARGET_FILE:lib_object_store_test>)
+millrace_interop_test(bucket_stores.azurite 600 LONG ${BIN} azurite $<TARGET_FILE:lib_object_store_test>)
 
 # The procedures of the manual on an aged cluster.
 millrace_interop_test(aged_fixture 400 LONG ${BIN})

@@ -4,7 +4,6 @@
 
 #include "broker/tier/service/controller_duties.h"
 #include "lib/object_store/settings.h"
-#include "lib/sasl/sealing.h"
 
 namespace millrace::broker::backup {
 
@@ -28,21 +27,6 @@ Result<bucket::StoreAccess*> BackupContext::store() {
 
 Result<archive::Backup> BackupContext::backup_of(const std::string& cluster_id) {
     return archive::Backup(*TRY(store()), cluster_id);
-}
-
-Job<std::string> BackupContext::key_for(std::string cluster_id) {
-    if (settings().secret.empty()) {
-        co_return fail(Errc::invalid_argument,
-                       "the brokers need the millrace.backup.secret of the backup");
-    }
-    if (!x_keys.contains(cluster_id)) {
-        auto derived = CO_TRY(store())->compute<std::string>(
-            [secret = settings().secret, cluster_id]() -> Result<std::string> {
-                return sasl::derive_key(secret, cluster_id);
-            });
-        x_keys[cluster_id] = CO_TRY(co_await derived);
-    }
-    co_return x_keys[cluster_id];
 }
 
 Result<replica::Partition*> BackupContext::led(const kafka::Uuid& topic_id, std::int32_t index,

@@ -3,7 +3,7 @@
 
 #include "broker/api/call/backups.h"
 #include "broker/api/call/services.h"
-#include "broker/backup/format/backup.h"
+#include "broker/backup/format/keyring.h"
 #include "broker/drivers/broker_clients.h"
 #include "broker/tier/service/tier_service.h"
 #include "lib/jobs/signal.h"
@@ -18,12 +18,17 @@ using jobs::Job;
 
 // The kinds of BackupWork, with the bodies of the request and of the response.
 enum class Work : std::int8_t {
-    greet,
+    greet,    // the response has the fingerprints of the keys, with spaces between them
     hold,     // HoldOrder
     release,  // HoldOrder; it fails unless the hold has lasted
     report,   // HoldOrder, PositionReport
     upload,   // UploadOrders, UploadResults
     copy,     // CopyOrders, CopyReport
+    doubt,    // PositionReport, with partitions whose tiered objects are damaged
+    seal,
+    unseal,
+    leaving,   // it fails unless the broker is stopping
+    last_cut,  // from a broker that is stopping to the controller
 };
 
 template <class Message>
@@ -44,6 +49,8 @@ struct BackupHooks {
     std::function<void(std::int32_t epoch)> raise_epochs_above;
     // This broker must give out no producer id below this one.
     std::function<void(std::int64_t id)> set_lowest_producer_id;
+    // See HistoryWatch::follow_bucket.
+    std::function<void(std::int32_t epoch)> follow_bucket;
 };
 
 class BackupContext {
@@ -57,6 +64,10 @@ class BackupContext {
     const tier::TierService& tier;
     const BackupHooks hooks;
     api::BackupFigures figures;
+    archive::Keyring keyring{settings().secret, settings().former_secrets};
+    // These two belong to restore/restore_source.h.
+    std::optional<bucket::StoreAccess> source_store;
+    std::map<std::string, std::weak_ptr<const archive::Cut>> restored_cuts;
 
     runtime::Loop& loop() const { return services.loop; }
     const settings::BackupSettings& settings() const { return services.config.values().backup; }
@@ -65,8 +76,6 @@ class BackupContext {
     // The store is opened at its first use. Errors of both: invalid_argument.
     Result<bucket::StoreAccess*> store();
     Result<archive::Backup> backup_of(const std::string& cluster_id);
-    // The key of a cluster's metadata, from this broker's secret. Errors: invalid_argument.
-    Job<std::string> key_for(std::string cluster_id);
 
     // Valid until the job waits. Errors: conflict (this broker does not lead it in that epoch).
     Result<replica::Partition*> led(const kafka::Uuid& topic_id, std::int32_t index,
@@ -76,7 +85,6 @@ class BackupContext {
 
  private:
     std::optional<bucket::StoreAccess> x_store;
-    std::map<std::string, std::string> x_keys;
 };
 
 // Gives lib/object_store the settings of a broker.

@@ -56,9 +56,9 @@ Future<Bytes> ControlContext::call(std::int32_t broker_id, Work kind, Bytes body
         const auto answer = [done](Result<kafka::BackupWorkResponse> response) {
             (*done)(body_in(std::move(response)));
         };
-        api::BrokerClients& clients = kind == Work::upload ? x_uploads
-                                      : kind == Work::copy ? x_copies
-                                                           : x_quick;
+        api::BrokerClients& clients = kind == Work::upload                       ? x_uploads
+                                      : kind == Work::copy || kind == Work::seal ? x_copies
+                                                                                 : x_quick;
         if (broker_id == services.broker_id) {
             services.backups->work(sent, answer);
         } else if (kafka::Client* client = clients.find(broker_id)) {

@@ -22,15 +22,18 @@ Result<kafka::BackupRecord> decode_record(BytesView data) {
     return kafka::decode_versioned<kafka::BackupRecord>(completed);
 }
 
+// An earlier release refuses version 1, and so never carries out a restore without its terms.
 Result<Bytes> encode_record(const kafka::BackupRecord& record) {
-    return kafka::encode_versioned(record, 0);
+    const bool has_terms = std::ranges::any_of(
+        record.restores, [](const auto& order) { return order.terms != kafka::RestoreTerms(); });
+    return kafka::encode_versioned(record, has_terms ? 1 : 0);
 }
 
 }  // namespace
 
 bool is_running(const kafka::RestoreOrder& order) {
     return state_of(order) == RestoreState::checking || state_of(order) == RestoreState::copying ||
-           state_of(order) == RestoreState::opening;
+           state_of(order) == RestoreState::opening || state_of(order) == RestoreState::cancelling;
 }
 
 archive::CutName cut_of(const kafka::RestoreOrder& order) {

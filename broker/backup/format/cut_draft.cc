@@ -9,6 +9,13 @@
 namespace millrace::broker::archive {
 namespace {
 
+constexpr const char* kShrunkCause = "its log lacks records that the backup has";
+
+// A loss of tiered storage is reported as a divergence too, but without a common end.
+bool has_other_records(const UploadResult& result) {
+    return result.is_diverged && (!result.has_tier || result.common_epoch != 0);
+}
+
 std::string cause_without_claim(std::int32_t leader, const Reports& reports) {
     const auto report = reports.find(leader);
     if (report == reports.end()) {
@@ -40,8 +47,9 @@ CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
     return claims;
 }
 
-CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports)
-    : x_cut(std::move(before)) {
+CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
+                   Guard guards)
+    : x_cut(std::move(before)), x_guards(std::move(guards)) {
     Claims claims = highest_claims(reports);
     std::set<kafka::Uuid> present;
     for (const KnownTopic& topic : known) {
@@ -99,7 +107,9 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
         const bool has_claim =
             claim != claims.end() &&
             (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
-        if (has_claim && claim->second.position.end_offset >= 0) {
+        const std::int64_t end = has_claim ? claim->second.position.end_offset : -1;
+        if (end >= 0 && (end >= restored_end(*topic.partitions[i]) ||
+                         !is_guarded(*topic.partitions[i], claim->second.position))) {
             Led& led = x_led.emplace_back(std::move(claim->second));
             if (!is_current(*topic.partitions[i], led.position)) {
                 move_to(led.image.emplace(*topic.partitions[i]), led.position);
@@ -108,8 +118,9 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
         }
         x_misses.add(fmt::format(
             "{}-{}: {}", known.name, i,
-            has_claim ? "its new leader has not committed all records of the former one yet"
-                      : cause_without_claim(is_known ? known.leaders[i] : -1, reports)));
+            end >= 0    ? kShrunkCause
+            : has_claim ? "its new leader has not committed all records of the former one yet"
+                        : cause_without_claim(is_known ? known.leaders[i] : -1, reports)));
         if (!topic.partitions[i]->is_missed) {
             Image missed = *topic.partitions[i];
             missed.is_missed = true;
@@ -119,6 +130,14 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
     if (shared == nullptr || *shared != topic) {
         shared = std::make_shared<const Topic>(std::move(topic));
     }
+}
+
+bool CutDraft::is_guarded(const Image& image, const Position& position) {
+    if (restored_end(image) <= image.start_offset || !x_guards || !x_guards(position)) {
+        return false;
+    }
+    x_shrunk.push_back(position);
+    return true;
 }
 
 const Image& CutDraft::stored(const Led& led) const {
@@ -169,6 +188,10 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
+        } else if (has_other_records(result) && is_guarded(stored(led), led.position)) {
+            miss(led, kShrunkCause);
+            image = stored(led);
+            image.is_missed = true;
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
             queue.push_back(place);
@@ -248,8 +271,23 @@ const Cut& CutDraft::cut() {
     return x_cut;
 }
 
+bool has_news(const Cut& earlier, const Cut& later, const std::set<kafka::Uuid>& ignored) {
+    const auto ends_alike = [](const Shared<Image>& one, const Shared<Image>& other) {
+        return one->end_offset == other->end_offset && restored_end(*one) == restored_end(*other);
+    };
+    const auto is_alike = [&](const auto& one, const auto& other) {
+        return one.first == other.first && one.second->settings == other.second->settings &&
+               (ignored.contains(one.first) ||
+                std::ranges::equal(one.second->partitions, other.second->partitions, ends_alike));
+    };
+    return earlier.metadata() != later.metadata() ||
+           !std::ranges::equal(earlier.topics, later.topics, is_alike);
+}
+
 void forget_objects(Cut& cut, const std::set<ObjectId>& lost) {
-    const auto is_hit = [&](const Shared<Image>& image) { return uses_any(*image, lost); };
+    const auto is_hit = [&](const Shared<Image>& image) {
+        return !image->is_missed && uses_any(*image, lost);
+    };
     for (auto& [id, shared] : cut.topics) {
         if (std::ranges::none_of(shared->partitions, is_hit)) {
             continue;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 
 #include "broker/backup/format/image_rules.h"
 
@@ -31,7 +32,10 @@ struct Misses {
 
 class CutDraft {
  public:
-    CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports);
+    // Whether the image of a partition stays as it is when its log lacks records of it.
+    using Guard = std::function<bool(const Position&)>;
+    CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
+             Guard guards = nullptr);
 
     // The brokers that have orders to get.
     std::vector<std::int32_t> busy_brokers() const;
@@ -56,6 +60,8 @@ class CutDraft {
     // Brings the cut up to date. Topics and partitions that have not changed stay the same objects.
     const Cut& cut();
     const Misses& misses() const { return x_misses; }
+    // The partitions that are missed because of the guard.
+    const std::vector<Position>& shrunk() const { return x_shrunk; }
 
  private:
     struct Led {
@@ -72,8 +78,11 @@ class CutDraft {
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
+    bool is_guarded(const Image& image, const Position& position);
 
     Cut x_cut;
+    Guard x_guards;
+    std::vector<Position> x_shrunk;
     std::vector<Led> x_led;  // in the order of topics and partitions
     std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker
     std::set<kafka::Uuid> x_new_topics;
@@ -81,7 +90,11 @@ class CutDraft {
     bool x_rewrites = false;
 };
 
-// Drops what lies in lost objects from all partitions.
+// Whether a later cut has records, topics or settings that an earlier one lacks. The records of the
+// ignored topics do not count.
+bool has_news(const Cut& earlier, const Cut& later, const std::set<kafka::Uuid>& ignored);
+
+// Drops what lies in lost objects from all partitions but the missed ones, whose logs may be gone.
 void forget_objects(Cut& cut, const std::set<ObjectId>& lost);
 
 }  // namespace millrace::broker::archive

@@ -4,6 +4,9 @@
 
 #include "broker/backup/format/commands.h"
 #include "broker/backup/restore/restore_orders.h"
+#include "broker/backup/restore/restore_source.h"
+#include "broker/backup/service/last_cut.h"
+#include "broker/backup/take/erasure_order.h"
 #include "lib/base/log.h"
 #include "lib/kafka/backup_terms.h"
 
@@ -11,10 +14,13 @@ namespace millrace::broker::backup {
 namespace {
 
 constexpr Duration kSurveyAgeMax = 10s;
+constexpr int kLastCutRoundsMax = 4;
+constexpr Duration kLastCutRetry = 100ms;
+constexpr std::size_t kLeavingBrokersMax = 1000;
 
 using events::Weight;
 constexpr events::Kind kBackupResumed{"backup_resumed", "backup", LogLevel::info, Weight::audit};
-constexpr events::Kind kBackupPurged{"backup_purged", "backup", LogLevel::info, Weight::audit};
+constexpr events::Kind kBackupSealed{"backup_sealed", "backup", LogLevel::info, Weight::audit};
 constexpr events::Kind kBackupUnpinned{"backup_unpinned", "backup", LogLevel::info, Weight::audit};
 
 std::string conflict_text(const kafka::BackupRecord& record) {
@@ -46,7 +52,7 @@ void BackupControl::review() {
         if (!is_running(order) || x_restores.contains(order.id)) {
             continue;
         }
-        if (const auto backup = x_context.broker.backup_of(order.source)) {
+        if (const auto backup = source_backup(x_context.broker, order.source)) {
             x_restores[order.id] = std::make_unique<RestoreRun>(x_context, *backup, order);
         } else {
             x_problem = backup.error().message;
@@ -82,6 +88,17 @@ void BackupControl::run(kafka::RunBackupCommandRequest request, const events::As
 }
 
 Job<CommandTickets::Response> BackupControl::resume(const events::Asker& by) {
+    if (const std::size_t count = x_taker ? x_taker->shrunk_logs().waiting_count() : 0; count > 0) {
+        x_taker->shrunk_logs().accept_all();
+        const std::string what =
+            fmt::format("goes on without the records that the brokers lack in {}",
+                        archive::counted(count, "partition"));
+        x_context.services.events.emit(
+            {kBackupResumed, events::of_cluster("backup"), what, "", "", by});
+        co_return CommandTickets::Response{
+            .notes = {"The backup " + what +
+                      ". The earlier cuts have them until they leave the window."}};
+    }
     if (x_context.watch.value().conflict.empty()) {
         co_return CommandTickets::Response{.notes = {"The backup has no conflict."}};
     }
@@ -95,37 +112,144 @@ Job<CommandTickets::Response> BackupControl::resume(const events::Asker& by) {
         {kBackupResumed, events::of_cluster("backup"), "resumed after a conflict", "", "", by});
     // The other copy has used leader epochs too, for clients and for its manifests.
     x_context.broker.hooks.raise_epochs_above(highest_epoch);
-    co_return CommandTickets::Response{
+    CommandTickets::Response response{
         .notes = {"The backup goes on, and uploads all records again. The earlier cuts stay until "
                   "they leave the window."}};
+    if (x_context.services.config.values().cleaner.is_held) {
+        response.notes.emplace_back(
+            "Nothing expires until you remove the setting millrace.retention.hold.");
+    }
+    co_return response;
+}
+
+// Returns the first error.
+Job<> BackupControl::tell_all(std::vector<std::int32_t> brokers, Work kind) {
+    std::map<std::int32_t, Future<Bytes>> calls;
+    for (const std::int32_t id : brokers) {
+        calls.emplace(id, x_context.call(id, kind, {}));
+    }
+    Status all;
+    for (auto& [id, call] : calls) {
+        if (const auto answer = co_await call; all && !answer) {
+            all = fail(Errc::conflict, fmt::format("broker {}: {}", id, answer.error().message));
+        }
+    }
+    co_return all;
+}
+
+// Leaders that have just changed are missed for a moment, so there are several rounds.
+Job<kafka::BackupCut> BackupControl::last_cut(bool is_ordered) {
+    runtime::Loop& loop = x_context.broker.loop();
+    const Instant until = loop.now() + kLastCutTime;
+    const std::vector<std::int32_t> brokers = x_context.live_brokers();
+    Status sealed;
+    if (x_taker != nullptr && (is_ordered || co_await tell_all(brokers, Work::leaving))) {
+        sealed = co_await tell_all(brokers, Work::seal);
+    }
+    for (int round = 1; x_taker != nullptr; ++round) {
+        const auto cut = co_await x_taker->cut_now(std::max(until - loop.now(), Duration()));
+        if (cut) {
+            CO_TRY(with_context("later writes may be acknowledged", sealed));
+        }
+        if (cut || cut.error().code != Errc::conflict || round == kLastCutRoundsMax) {
+            co_return cut;
+        }
+        CO_TRY(co_await jobs::after(loop, kLastCutRetry));
+    }
+    co_return fail(Errc::invalid_argument,
+                   x_problem.empty() ? "the backup is off, or waits for a restore" : x_problem);
+}
+
+void BackupControl::take_last_cut(std::function<void(Result<Bytes>)> reply) {
+    if (x_leaving.size() >= kLeavingBrokersMax) {
+        reply(fail(Errc::busy, "too many brokers wait for a cut"));
+        return;
+    }
+    const auto place = x_leaving.insert(x_leaving.end(), std::move(reply));
+    x_last_cuts.start(last_cut(false), [this, place](const Result<kafka::BackupCut>& cut) {
+        (*place)(cut ? Result<Bytes>() : fail(cut.error()));
+        x_leaving.erase(place);
+    });
+}
+
+BackupControl::~BackupControl() {
+    for (const auto& reply : x_leaving) {
+        reply(fail(Errc::shutting_down, "the controller has changed"));
+    }
+}
+
+Job<CommandTickets::Response> BackupControl::change_seal(bool seals, events::Asker by) {
+    if (x_taker != nullptr) {
+        x_context.services.events.emit(
+            {kBackupSealed, events::of_cluster("backup"),
+             seals ? "writes are refused for a last cut" : "writes are accepted again", "", "",
+             by});
+    }
+    if (!seals) {
+        CO_TRY(co_await tell_all(x_context.live_brokers(), Work::unseal));
+        co_return CommandTickets::Response{.notes = {"The brokers accept writes."}};
+    }
+    const auto cut = co_await last_cut(true);
+    if (!cut) {
+        co_return fail(Errc::conflict,
+                       "there is no last cut with all records: " + cut.error().message);
+    }
+    co_return CommandTickets::Response{
+        .cut = *cut,
+        .notes = {
+            fmt::format("Cut {} has all acknowledged records. The brokers refuse writes for ten "
+                        "minutes, or until a restart or millrace backup unseal.",
+                        cut->number)}};
+}
+
+Job<CommandTickets::Response> BackupControl::run_on_bucket(
+    kafka::RunBackupCommandRequest request, events::Asker by,
+    std::shared_ptr<archive::Progress> progress) {
+    BackupContext& broker = x_context.broker;
+    bucket::StoreAccess* store = CO_TRY(store_for(broker, request));
+    auto response = CO_TRY(co_await archive::run_command(
+        *store, x_context.services.cluster_id, request, progress,
+        broker.settings().secret.empty() ? nullptr : &broker.keyring, currency()));
+    if (x_taker != nullptr && !response.faults.empty()) {
+        x_taker->note_lost(progress->damaged);
+        x_taker->check().suspect(progress->damaged);
+    }
+    if (request.action == std::to_underlying(kafka::BackupAction::unpin)) {
+        x_context.services.events.emit({kBackupUnpinned, events::of_cluster("backup"),
+                                        "the pins of " + request.owner + " are removed", "", "",
+                                        by});
+    }
+    co_return response;
 }
 
 Job<CommandTickets::Response> BackupControl::perform(kafka::RunBackupCommandRequest request,
                                                      events::Asker by,
                                                      std::shared_ptr<archive::Progress> progress) {
-    const auto action = static_cast<kafka::BackupAction>(request.action);
-    if (action < kafka::BackupAction::restore || action > kafka::BackupAction::resume) {
-        auto response = co_await archive::run_command(
-            *CO_TRY(x_context.broker.store()), x_context.services.cluster_id, request, progress);
-        if (x_taker != nullptr && response && !response->faults.empty()) {
-            x_taker->note_lost(progress->damaged);
-        }
-        const events::Sink& sink = x_context.services.events;
-        if (response && action == kafka::BackupAction::purge) {
-            sink.emit({kBackupPurged, events::of_topic(request.topic),
-                       "erased from all cuts of the backup", "", "", by});
-        } else if (response && action == kafka::BackupAction::unpin) {
-            sink.emit({kBackupUnpinned, events::of_cluster("backup"),
-                       "the pins of " + request.owner + " are removed", "", "", by});
-        }
-        co_return response;
+    using Action = kafka::BackupAction;
+    const auto action = static_cast<Action>(request.action);
+    if (archive::is_erasure(request)) {
+        co_return co_await erase_on_order(x_context, request, by, progress);
+    }
+    if (action == Action::seal || action == Action::unseal) {
+        co_return co_await change_seal(action == Action::seal, by);
+    }
+    if (action == Action::plan) {
+        co_return co_await preview_restore(x_context, request, currency(), progress);
+    }
+    if (action == Action::attest) {
+        co_return co_await attest_currency(x_context, currency());
+    }
+    if (action != Action::cancel && (action < Action::restore || action > Action::resume)) {
+        co_return co_await run_on_bucket(request, by, progress);
     }
     const jobs::Turns::Turn turn = CO_TRY(co_await x_orders.take());
-    if (action == kafka::BackupAction::restore) {
-        co_return co_await order_restore(x_context, request, x_taker ? x_taker->whole_at_ms() : -1,
-                                         by);
+    if (action == Action::restore) {
+        co_return co_await order_restore(x_context, request, currency(), by);
     }
-    if (action == kafka::BackupAction::confirm) {
+    if (action == Action::cancel) {
+        co_return co_await cancel_restore(x_context, request, by);
+    }
+    if (action == Action::confirm) {
         co_return co_await confirm_restore(x_context, by);
     }
     co_return co_await resume(by);

@@ -2,6 +2,8 @@
 // restores and the commands.
 #pragma once
 
+#include <list>
+
 #include "broker/backup/restore/restore_run.h"
 #include "broker/backup/service/command_tickets.h"
 #include "broker/backup/take/cut_taker.h"
@@ -14,12 +16,18 @@ class BackupControl {
         : x_context(broker, watch, std::move(znodes)),
           x_orders(broker.loop(), 1),
           x_tickets(broker.loop()) {}
+    // Tells the brokers that wait for a last cut that this one is no longer the controller.
+    ~BackupControl();
+    BackupControl(const BackupControl&) = delete;
+    BackupControl& operator=(const BackupControl&) = delete;
 
     // Starts and ends what the settings and the record ask for. It must not run inside a job.
     void review();
     void describe(kafka::DescribeBackupResponse& out) const;
     void run(kafka::RunBackupCommandRequest request, const events::Asker& by,
              CommandTickets::Reply reply);
+    // For a broker that is stopping.
+    void take_last_cut(std::function<void(Result<Bytes>)> reply);
     // What keeps the feature level from being lowered.
     void report(kafka::Dependents& out);
     bool is_deposed() const { return x_context.znodes.is_deposed(); }
@@ -30,6 +38,15 @@ class BackupControl {
     Job<CommandTickets::Response> perform(kafka::RunBackupCommandRequest request, events::Asker by,
                                           std::shared_ptr<archive::Progress> progress);
     Job<CommandTickets::Response> resume(const events::Asker& by);
+    Job<CommandTickets::Response> run_on_bucket(kafka::RunBackupCommandRequest request,
+                                                events::Asker by,
+                                                std::shared_ptr<archive::Progress> progress);
+    Job<CommandTickets::Response> change_seal(bool seals, events::Asker by);
+    Job<> tell_all(std::vector<std::int32_t> brokers, Work kind);
+    Job<kafka::BackupCut> last_cut(bool is_ordered);
+    archive::Currency currency() const {
+        return x_taker ? x_taker->currency() : archive::Currency();
+    }
     Job<> survey_bucket();
 
     ControlContext x_context;
@@ -44,6 +61,8 @@ class BackupControl {
     Instant x_surveyed_at{};
     bool x_has_ended_chain = false;
     jobs::Jobs x_survey;
+    std::list<std::function<void(Result<Bytes>)>> x_leaving;
+    jobs::Jobs x_last_cuts;
 };
 
 }  // namespace millrace::broker::backup

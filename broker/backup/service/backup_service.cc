@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "broker/backup/restore/copy_set.h"
+#include "broker/backup/restore/restore_source.h"
 #include "broker/backup/service/backup_control.h"
+#include "broker/backup/service/last_cut.h"
 #include "broker/backup/take/position_hold.h"
 #include "broker/backup/take/range_upload.h"
 #include "broker/settings/topic_values.h"
@@ -43,12 +45,20 @@ class BrokerBackups final : public BackupService {
         x_is_stopped = true;
         x_hold.end();
         x_copies.clear();
+        x_jobs.clear();
         cancel_upload();
     }
     void controller_changed() override {
         if (x_watch.is_attached() && !std::exchange(x_is_review_due, true)) {
             x_context.loop().post(x_life.guard([this] { review(); }));
         }
+    }
+
+    void announce_stop(std::function<void()> then) override {
+        before_stop(x_last_cut.announce(), then);
+    }
+    void take_last_cut(std::function<void()> then) override {
+        before_stop(x_last_cut.finish(), then);
     }
 
     kafka::DescribeBackupResponse describe() const override {
@@ -75,11 +85,19 @@ class BrokerBackups final : public BackupService {
                                     .problem = order.problem,
                                     .report = order.report});
         }
+        out.knows_plans = true;
         if (x_control != nullptr) {
             x_control->describe(out);
         }
         if (x_watch.is_damaged()) {
             out.problem = x_watch.status().error().message;
+        } else if (x_watch.is_known()) {
+            out.has_written = x_watch.value().has_cuts ? 1 : 0;
+        }
+        out.is_sealed = services().replicas.hold().is_sealed();
+        if (out.is_sealed) {
+            out.warnings.emplace_back(
+                "writes are refused before a stop; millrace backup unseal ends that");
         }
         return out;
     }
@@ -108,8 +126,12 @@ class BrokerBackups final : public BackupService {
                       : refusal_of<kafka::BackupWorkResponse>(body.error()));
         };
         const auto kind = static_cast<Work>(request.kind);
-        if (const Status admitted = admit(request.controller_epoch, kind); !admitted) {
+        if (kind == Work::last_cut) {
+            x_control == nullptr ? reply(fail(not_in_charge())) : x_control->take_last_cut(reply);
+        } else if (const Status admitted = admit(request.controller_epoch, kind); !admitted) {
             reply(fail(admitted.error()));
+        } else if (kind == Work::seal) {
+            x_jobs.start(x_last_cut.seal(), reply);
         } else if (kind == Work::upload) {
             cancel_upload();
             x_upload_reply = reply;
@@ -159,6 +181,46 @@ class BrokerBackups final : public BackupService {
 
     bool is_in_charge() const {
         return x_znodes.is_attached() && server::is_informed_controller(services());
+    }
+
+    // The stop goes on in a later turn, because it destroys what may have answered the job.
+    void before_stop(Job<> step, const std::function<void()>& then) {
+        if (!x_context.settings().is_enabled || !has_cuts() || !x_znodes.is_attached()) {
+            then();
+            return;
+        }
+        x_jobs.start(std::move(step), [this, then](const Status& /*logged*/) {
+            x_context.loop().post(x_life.guard(then));
+        });
+    }
+
+    Job<> learn_fingerprints() {
+        const archive::Backup backup = CO_TRY(x_context.backup_of(services().cluster_id));
+        const auto keys = CO_TRY(co_await x_context.keyring.keys_for(backup));
+        for (const std::string& key : keys) {
+            *x_fingerprints += archive::fingerprint_of(key) + " ";
+        }
+        co_return {};
+    }
+
+    // No cut waits for the keys to be derived.
+    Bytes greeting() {
+        if (!x_fingerprints && services().metadata.all_brokers().size() > 1) {
+            x_fingerprints.emplace();
+            x_jobs.start(learn_fingerprints(), [](const Status& /*uploads_report_it*/) {});
+        }
+        return to_bytes(x_fingerprints.value_or(""));
+    }
+
+    void doubt_tiered(const kafka::PositionReport& damaged) const {
+        for (const archive::Position& position : damaged.positions) {
+            const std::string* topic = services().metadata.topic_name(position.topic_id);
+            const replica::Partition* held =
+                topic == nullptr ? nullptr : services().replicas.find(*topic, position.index);
+            if (held != nullptr) {
+                x_context.tier.doubt(*held);
+            }
+        }
     }
 
     void wake() {
@@ -226,17 +288,27 @@ class BrokerBackups final : public BackupService {
 
     Result<Bytes> answer_at_once(Work kind, BytesView body) {
         if (kind == Work::copy) {
-            return body_of(TRY(x_copies.follow(TRY(message_in<kafka::CopyOrders>(body)))));
+            return body_of(TRY(x_copies.follow(body)));
         }
-        const auto order = TRY(message_in<kafka::HoldOrder>(body));
+        if (kind == Work::greet) {
+            return greeting();
+        }
+        if (kind == Work::leaving) {
+            return x_last_cut.is_leaving() ? Result<Bytes>()
+                                           : fail(Errc::conflict, "it keeps running");
+        }
         if (kind == Work::report) {
-            return body_of(TRY(x_hold.report(order)));
+            return body_of(TRY(x_hold.report(TRY(message_in<kafka::HoldOrder>(body)))));
         }
         if (kind == Work::hold) {
-            x_hold.hold(order);
+            x_hold.hold(TRY(message_in<kafka::HoldOrder>(body)));
         } else if (kind == Work::release) {
-            TRY(x_hold.release(order));
-        } else if (kind != Work::greet) {
+            TRY(x_hold.release(TRY(message_in<kafka::HoldOrder>(body))));
+        } else if (kind == Work::doubt) {
+            doubt_tiered(TRY(message_in<kafka::PositionReport>(body)));
+        } else if (kind == Work::unseal) {
+            x_last_cut.unseal();
+        } else {
             return fail(Errc::unsupported, "it does not know that kind of work");
         }
         return Bytes();
@@ -268,6 +340,9 @@ class BrokerBackups final : public BackupService {
     RecordWatch x_watch;
     PositionHold x_hold{x_context};
     CopySet x_copies{x_context};
+    LastCut x_last_cut{x_context};
+    std::optional<std::string> x_fingerprints;
+    jobs::Jobs x_jobs;
     WorkReply x_upload_reply;
     jobs::Jobs x_upload;
     std::unique_ptr<BackupControl> x_control;  // null unless this broker is the controller
@@ -289,7 +364,9 @@ std::unique_ptr<BackupService> BackupService::make(const api::Peers& peers, api:
 }
 
 Status BackupService::check_settings(const Config& config) {
-    if (config.boolean("millrace.backup.enable") || config.boolean("millrace.restore.expected")) {
+    TRY(check_source_settings(config));
+    if (config.boolean("millrace.backup.enable") ||
+        (config.boolean("millrace.restore.expected") && !has_source_bucket(config))) {
         TRY(object_store::read_configuration(
             [&config](std::string_view name) { return setting_of(config, name); }));
     }

@@ -14,6 +14,11 @@ class BackupService : public api::Backups, public server::NodeFeature {
                                                const tier::TierService& tier, BackupHooks hooks);
     // Errors: invalid_argument, if a backup needs the bucket and its settings are wrong.
     static Status check_settings(const Config& config);
+
+    // A planned stop calls these before and after the controlled shutdown, to have a last cut taken.
+    // Together they take about ten seconds at most. Without a backup they call then at once.
+    virtual void announce_stop(std::function<void()> then) = 0;
+    virtual void take_last_cut(std::function<void()> then) = 0;
 };
 
 // The floor of the leader epochs of a topic that is being restored, given its own settings. It is 0

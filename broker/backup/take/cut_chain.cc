@@ -21,9 +21,33 @@ constexpr std::int64_t kFullCutsPerWindow = 8;
 constexpr std::int64_t kIdleMillisMax = 3'600'000;
 constexpr std::size_t kEarlierLoadsMax = 8;
 
-// A damaged head knows no cut, so the backup stops for a person as after a clone.
-kafka::BackupHead head_in(const Znodes::Node& node) {
-    return kafka::decode_versioned<kafka::BackupHead>(data_of(node)).value_or(kafka::BackupHead());
+constexpr events::Kind kHeadRebuilt{"backup_head_rebuilt", "backup", LogLevel::warning,
+                                    events::Weight::audit};
+constexpr events::Kind kLastCutLost{"backup_cut_lost", "backup", LogLevel::error,
+                                    events::Weight::audit};
+constexpr events::Kind kBackupConflict{"backup_conflict", "backup", LogLevel::error,
+                                       events::Weight::audit};
+
+// Nothing if it is damaged. It has no checksum, so its fields must fit each other.
+std::optional<kafka::BackupHead> head_in(const Znodes::Node& node) {
+    const auto head =
+        node ? kafka::decode_versioned<kafka::BackupHead>(node->data) : kafka::BackupHead();
+    const auto is_earlier = [&](const std::string& name) {
+        const auto cut = CutName::parse(name);
+        return cut && cut->number < head->next_number;
+    };
+    const bool is_sound = head &&
+                          head->next_number >= std::max<std::int64_t>(head->trusted_below, 1) &&
+                          CutName::parse(CutName{head->next_number, 0}.to_string()) &&
+                          (head->last.empty() || is_earlier(head->last)) &&
+                          std::ranges::all_of(head->claims, is_earlier);
+    return is_sound ? std::optional(*head) : std::nullopt;
+}
+
+std::string rebuilt_head_text(std::string_view source) {
+    return fmt::format(
+        "the znode {} was damaged, and has been written anew from {}; no cut is lost", kBackupHead,
+        source);
 }
 
 Job<> set_has_cuts(ControlContext& context, bool has_cuts) {
@@ -34,12 +58,13 @@ Job<> set_has_cuts(ControlContext& context, bool has_cuts) {
     });
 }
 
-Job<> change_head(Znodes& znodes, std::function<void(kafka::BackupHead&)> edit) {
+// A damaged head stays as it is, unless the edit replaces it.
+Job<> change_head(Znodes& znodes, std::function<void(std::optional<kafka::BackupHead>&)> edit) {
     const std::string path(kBackupHead);
-    co_return co_await znodes.change(path, [&](const Znodes::Node& node) {
-        kafka::BackupHead head = head_in(node);
+    co_return co_await znodes.change(path, [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        auto head = head_in(node);
         edit(head);
-        return server::put(path, node, kafka::encode_versioned(head, 0));
+        return head ? server::put(path, node, kafka::encode_versioned(*head, 0)) : Znodes::Ops();
     });
 }
 
@@ -52,22 +77,61 @@ std::int64_t idle_millis_max(const settings::BackupSettings& settings) {
 Job<std::int32_t> CutChain::begin_anew(ControlContext& context, archive::Backup backup) {
     const auto cuts = CO_TRY(co_await backup.list_cuts(backup.keys().cuts()));
     CO_TRY(co_await context.znodes.create(std::string(controller::paths::kBackup)));
-    const auto last = cuts.empty() ? Cut() : co_await backup.load(cuts.back());
+    const auto last = cuts.empty() ? kafka::CutHeader() : co_await backup.read_header(cuts.back());
     if (!last && !archive::is_damage(last.error())) {
         co_return fail(last.error());
     }
-    CO_TRY(co_await change_head(context.znodes, [&](kafka::BackupHead& head) {
+    CO_TRY(
+        co_await backup.unpin_all([](const archive::Pin& pin) { return pin.owner == kTwinOwner; }));
+    CO_TRY(co_await change_head(context.znodes, [&](auto& head) {
         const std::int64_t next =
-            std::max(head.next_number, cuts.empty() ? 1 : cuts.back().number + 1);
-        head = {.next_number = next, .trusted_below = next};
+            std::max(head ? head->next_number : 1, cuts.empty() ? 1 : cuts.back().number + 1);
+        head = kafka::BackupHead{.next_number = next, .trusted_below = next};
     }));
-    co_return last ? std::min(last->header.highest_epoch, controller::kPlausibleEpochMax) : 0;
+    co_return last ? std::min(last->highest_epoch, controller::kPlausibleEpochMax) : 0;
 }
 
 Job<> CutChain::end(ControlContext& context) {
     CO_TRY(co_await set_has_cuts(context, false));
-    co_return co_await change_head(context.znodes, [](kafka::BackupHead& head) {
-        head = {.next_number = head.next_number, .trusted_below = head.next_number};
+    co_return co_await change_head(context.znodes, [](auto& head) {
+        if (head) {
+            head = kafka::BackupHead{.next_number = head->next_number,
+                                     .trusted_below = head->next_number};
+        }
+    });
+}
+
+void CutChain::warn(const events::Kind& kind, std::string what) {
+    x_warnings[what] = x_context.broker.loop().now();
+    x_context.services.events.emit({kind, events::of_cluster("backup"), std::move(what)});
+}
+
+std::vector<std::string> CutChain::warnings() const {
+    std::vector<std::string> recent;
+    for (const auto& [text, at] : x_warnings) {
+        if (to_millis(x_context.broker.loop().now() - at) <
+            x_context.broker.settings().retention_ms) {
+            recent.push_back(text);
+        }
+    }
+    return recent;
+}
+
+// A cut that appears while the chain is open comes from a running copy. One that was there before
+// means that the disks have gone back, and numbers that were given out since must not come again.
+Job<> CutChain::note_conflict(CutName foreign, CutName newest) {
+    if (!x_is_open) {
+        const auto header = co_await x_backup.read_header(newest);
+        x_context.broker.hooks.follow_bucket(
+            header ? std::min(header->highest_epoch, controller::kPlausibleEpochMax) : 0);
+    } else if (x_last != nullptr) {
+        CO_TRY(co_await x_backup.write_pin({x_last->name, false, std::string(kTwinOwner)}));
+    }
+    x_context.services.events.emit({kBackupConflict, events::of_cluster("backup"), "stopped", "",
+                                    "the coordinators do not know " + foreign.describe()});
+    co_return co_await x_context.watch.change(x_context.znodes, [&](kafka::BackupRecord& record) {
+        record.conflict = foreign.describe();
+        return Status();
     });
 }
 
@@ -79,28 +143,28 @@ Job<std::vector<CutName>> CutChain::list_checked(std::string prefix) {
     }
     CO_TRY(co_await x_context.znodes.sync());
     const Znodes::Node node = CO_TRY(co_await x_context.znodes.get(std::string(kBackupHead)));
-    const auto foreign = archive::find_foreign(cuts, head_in(node));
+    const auto foreign = archive::find_foreign(cuts, head_in(node).value_or(x_head));
     if (!foreign) {
         co_return cuts;
     }
-    CO_TRY(co_await x_context.watch.change(x_context.znodes, [&](kafka::BackupRecord& record) {
-        record.conflict = foreign->describe();
-        return Status();
-    }));
+    CO_TRY(co_await note_conflict(*foreign, cuts.back()));
     co_return fail(Errc::already_exists, "another cluster has written " + foreign->describe());
 }
 
 Job<> CutChain::check_latest() {
     const std::set prefixes{x_backup.keys().cuts_near(x_head.next_number - 1),
                             x_backup.keys().cuts_near(x_head.next_number)};
+    const CutName last = x_last == nullptr ? CutName() : x_last->name;
     for (const std::string& prefix : prefixes) {
-        CO_TRY(co_await list_checked(prefix));
+        const auto cuts = CO_TRY(co_await list_checked(prefix));
+        x_has_lost_last |= last.number >= 0 && prefix == x_backup.keys().cuts_near(last.number) &&
+                           !std::ranges::binary_search(cuts, last);
     }
     co_return {};
 }
 
 Job<> CutChain::load_last(std::vector<CutName> cuts) {
-    const std::int64_t first = CO_TRY(co_await x_backup.condemned_below());
+    const std::int64_t first = CO_TRY(co_await x_backup.window()).first;
     std::erase_if(cuts, [&](const CutName& cut) {
         const std::string name = cut.to_string();
         return cut.number < first ||
@@ -122,12 +186,27 @@ Job<> CutChain::load_last(std::vector<CutName> cuts) {
     co_return {};
 }
 
+// The bucket knows all that a damaged head knew, except which cuts another copy has written.
+// ShrunkLogs notices if the last of them has other records than this cluster.
+Job<> CutChain::read_head() {
+    std::optional<kafka::BackupHead> stored;
+    CO_TRY(co_await change_head(x_context.znodes, [&](const auto& head) { stored = head; }));
+    if (!stored) {
+        const auto cuts = CO_TRY(co_await x_backup.list_cuts(x_backup.keys().cuts()));
+        const std::int64_t next = cuts.empty() ? 1 : cuts.back().number + 1;
+        stored = kafka::BackupHead{next, next, cuts.empty() ? "" : cuts.back().to_string(), {}};
+        CO_TRY(co_await change_head(x_context.znodes, [&](auto& head) { head = stored; }));
+        warn(kHeadRebuilt, rebuilt_head_text("the bucket"));
+    }
+    x_head = *stored;
+    co_return {};
+}
+
 // A former controller may still write the cuts that it has claimed, and no later one builds on them.
 Job<Cut> CutChain::open() {
     CO_TRY(co_await x_backup.mark());
     CO_TRY(co_await set_has_cuts(x_context, true));
-    CO_TRY(
-        co_await change_head(x_context.znodes, [this](kafka::BackupHead& head) { x_head = head; }));
+    CO_TRY(co_await read_head());
     const auto cuts = CO_TRY(co_await list_checked(x_backup.keys().cuts()));
     x_last_whole = archive::last_whole(cuts);
     CO_TRY(co_await load_last(cuts));
@@ -138,13 +217,26 @@ Job<Cut> CutChain::open() {
     if (x_last == nullptr && x_head.next_number > 1) {
         log_warning("backup", "no earlier cut can be built on, so all records are uploaded again");
     }
+    if (const auto known = CutName::parse(x_head.last);
+        known && known->number > state.name.number) {
+        warn(kLastCutLost,
+             known->describe() +
+                 " was stored, but is missing or damaged now. Check "
+                 "millrace.bucket.url, and find out what deletes objects in the bucket");
+    }
+    x_is_open = true;
     co_return state;
 }
 
 Job<> CutChain::write_head(kafka::BackupHead head) {
     x_head = head;
-    co_return co_await change_head(x_context.znodes,
-                                   [&](kafka::BackupHead& stored) { stored = head; });
+    bool was_damaged = false;
+    CO_TRY(co_await change_head(
+        x_context.znodes, [&](auto& stored) { was_damaged |= !std::exchange(stored, head); }));
+    if (was_damaged) {
+        warn(kHeadRebuilt, rebuilt_head_text("the controller's memory"));
+    }
+    co_return {};
 }
 
 bool CutChain::needs_full_cut(std::int64_t time_ms) const {

@@ -6,6 +6,9 @@
 
 namespace millrace::broker::backup {
 
+// The owner of the pin by which a cluster keeps a running copy of itself from deleting its objects.
+inline constexpr std::string_view kTwinOwner = "twin";
+
 class CutChain {
  public:
     CutChain(ControlContext& context, archive::Backup backup)
@@ -17,6 +20,8 @@ class CutChain {
     // Null unless a cut is known to be stored.
     const Shared<archive::Cut>& last() const { return x_last; }
     const std::optional<archive::CutName>& last_whole() const { return x_last_whole; }
+    // What was found damaged within the last window, and has been mended.
+    std::vector<std::string> warnings() const;
 
     // Errors of both: also already_exists, when they have found a foreign cut and noted the conflict.
     Job<> check_latest();
@@ -28,6 +33,8 @@ class CutChain {
     // The last cut may be unreadable, so another one is due that does not build on it.
     void doubt_last() { x_is_in_doubt = true; }
     bool is_in_doubt() const { return x_is_in_doubt; }
+    // Whether check_latest has missed the last cut in the bucket since this was last called.
+    bool take_loss() { return std::exchange(x_has_lost_last, false); }
 
     // Makes the next controller accept all cuts in the bucket, and go on from none of them.
     // Returns the highest leader epoch that the last of them knows.
@@ -36,6 +43,9 @@ class CutChain {
     static Job<> end(ControlContext& context);
 
  private:
+    void warn(const events::Kind& kind, std::string what);
+    Job<> read_head();
+    Job<> note_conflict(archive::CutName foreign, archive::CutName newest);
     Job<> load_last(std::vector<archive::CutName> cuts);
     Job<> write_head(kafka::BackupHead head);
     bool needs_full_cut(std::int64_t time_ms) const;
@@ -45,6 +55,9 @@ class CutChain {
     kafka::BackupHead x_head;
     Shared<archive::Cut> x_last;
     std::optional<archive::CutName> x_last_whole;
+    std::map<std::string, Instant> x_warnings;
+    bool x_has_lost_last = false;
+    bool x_is_open = false;
     bool x_is_in_doubt = true;  // also before this controller's first cut, and after a failed write
 };
 

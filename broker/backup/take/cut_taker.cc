@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "broker/backup/take/instant.h"
+#include "broker/backup/context/cluster_facts.h"
 #include "lib/base/limited_log.h"
 
 namespace millrace::broker::backup {
@@ -19,8 +19,9 @@ constexpr Duration kSoonRetry = 1s;
 constexpr int kSoonRetriesMax = 5;
 constexpr Duration kWaitForCutMax = 5s;
 constexpr std::size_t kCutWaitersMax = 1000;
-constexpr Duration kCollectorTick = 1s;
-constexpr Duration kCollectorRetry = 60s;
+constexpr Duration kWaitAfterFailureMax = 2s;
+constexpr Duration kSilentBrokerTime = 30s;
+constexpr std::int64_t kClockJumpMillis = 1000;
 
 void note_problem(std::string& problem, const Status& status, Instant now) {
     const std::string before = std::exchange(problem, status ? "" : status.error().message);
@@ -36,7 +37,6 @@ void note_problem(std::string& problem, const Status& status, Instant now) {
 CutTaker::CutTaker(ControlContext& context, archive::Backup backup)
     : x_context(context), x_backup(std::move(backup)) {
     x_jobs.start(keep_cutting(), [](const Status& /*never*/) {});
-    x_jobs.start(keep_collecting(), [](const Status& /*never*/) {});
 }
 
 CutTaker::~CutTaker() {
@@ -49,7 +49,49 @@ void CutTaker::describe(kafka::DescribeBackupResponse& out) const {
     out.whole_at_ms = std::max(x_whole_at_ms, out.last_whole_cut.time_ms);
     out.missed_count = static_cast<std::int32_t>(x_misses.count);
     out.missed = x_misses.causes;
-    out.problem = x_problem.empty() ? x_collector_problem : x_problem;
+    out.lost_partitions = static_cast<std::int32_t>(x_shrunk.waiting_count());
+    out.warnings = x_chain.warnings();
+    if (x_chain.last() != nullptr) {
+        out.key_fingerprint = x_chain.last()->header.key_fingerprint;
+        out.key_since_ms = x_chain.last()->header.key_since_ms;
+    }
+    out.problem = x_problem.empty() ? x_shrunk.problem() : x_problem;
+    out.problem = out.problem.empty() ? x_key_problem : out.problem;
+    x_check.describe(out);
+    out.problem = out.problem.empty() ? x_keeper.problem() : out.problem;
+}
+
+archive::Currency CutTaker::currency() const {
+    return {x_chain.last() == nullptr ? archive::CutName() : x_chain.last()->name,
+            x_current_until_ms};
+}
+
+Future<kafka::BackupCut> CutTaker::cut_now(Duration limit) {
+    return Future<kafka::BackupCut>([&](const auto& done) {
+        x_context.broker.loop().run_after(
+            x_problem.empty() ? limit : std::min(limit, kWaitAfterFailureMax),
+            [done, why = x_problem] {
+                done(fail(Errc::timed_out,
+                          why.empty() ? "the bucket has not taken the cut in time" : why));
+            });
+        if (x_askers.size() < kCutWaitersMax) {
+            x_askers.emplace_back(done);
+        }
+        x_wake.notify();
+    });
+}
+
+void CutTaker::tell_askers(const Status& taken) {
+    for (const auto& then : std::exchange(x_askers_of_round, {})) {
+        Result<kafka::BackupCut> cut =
+            taken ? Result<kafka::BackupCut>(x_chain.last()->name.summary()) : fail(taken.error());
+        if (taken && x_misses.count > 0) {
+            cut = fail(Errc::conflict, fmt::format("the cut has missed {}, such as {}",
+                                                   archive::counted(x_misses.count, "partition"),
+                                                   x_misses.causes.front()));
+        }
+        x_context.broker.loop().post([then, cut] { then(cut); });
+    }
 }
 
 void CutTaker::tell_waiters(std::size_t count) {
@@ -75,22 +117,8 @@ void CutTaker::after_next_cut(std::function<void()> then) {
     x_wake.notify();
 }
 
-// After a new beginning, nothing tells which topics the earlier cuts have.
-bool CutTaker::may_need_topic(const kafka::Uuid& id) const {
-    if (!x_pinned_topics || x_pinned_topics->contains(id) || x_state->topics.contains(id)) {
-        return true;
-    }
-    return std::ranges::any_of(x_state->departures,
-                               [&](const kafka::CutDeparture& gone) {
-                                   return gone.topic_id == id && gone.last_number >= x_kept_from;
-                               }) ||
-           std::ranges::any_of(x_state->header.void_ranges,
-                               [this](const auto& range) { return range.end > x_kept_from; });
-}
-
 void CutTaker::note_lost(const std::set<archive::ObjectId>& objects) {
-    x_lost.insert(objects.begin(), objects.end());
-    x_chain.doubt_last();
+    (x_lost ? *x_lost : x_lost.emplace()).insert(objects.begin(), objects.end());
 }
 
 Job<> CutTaker::keep_cutting() {
@@ -98,7 +126,9 @@ Job<> CutTaker::keep_cutting() {
     for (int failures = 0;;) {
         const Instant began = loop.now();
         x_answered_waiters = x_waiters.size();
+        x_askers_of_round = std::exchange(x_askers, {});
         const Status taken = co_await take_cut();
+        tell_askers(taken);
         note_problem(x_problem, with_context("no cut was taken", taken), loop.now());
         failures = taken && x_misses.count == 0 ? 0 : std::min(failures, kSoonRetriesMax) + 1;
         if (taken && failures > kSoonRetriesMax) {
@@ -112,7 +142,8 @@ Job<> CutTaker::keep_cutting() {
         if (!taken || !retries) {
             tell_waiters(x_answered_waiters);
         }
-        const Instant due = retries              ? loop.now() + std::min(interval, kSoonRetry)
+        const Instant due = !x_askers.empty()    ? loop.now()
+                            : retries            ? loop.now() + std::min(interval, kSoonRetry)
                             : !x_waiters.empty() ? loop.now()
                                                  : began + interval;
         CO_TRY(co_await x_wake.wait(std::max(due - loop.now(), Duration())));
@@ -135,7 +166,7 @@ Job<> CutTaker::run_orders_of(archive::CutDraft& draft, std::int32_t broker, Ins
             co_return {};
         }
         draft.take(broker, answer->results);
-    } while (x_context.broker.loop().now() < deadline);
+    } while (x_context.broker.loop().now() < deadline && !(x_is_rewriting && !x_askers.empty()));
     draft.drop(broker, "its upload is still under way");
     co_return {};
 }
@@ -152,11 +183,45 @@ bool CutTaker::needs_writing(const archive::Cut& cut, bool is_whole, std::int64_
     const Shared<archive::Cut>& last = x_chain.last();
     return x_chain.is_in_doubt() || last->name.is_whole != is_whole || last->topics != cut.topics ||
            last->metadata() != cut.metadata() || last->header.levels != cut.header.levels ||
+           last->header.longest_window_ms != cut.header.longest_window_ms ||
+           last->header.defaults != cut.header.defaults ||
+           last->header.is_unconfirmed != cut.header.is_unconfirmed ||
            std::abs(time_ms - last->name.time_ms) >= idle_millis_max(x_context.broker.settings());
 }
 
+// While brokers stop one after another, or after they have come back empty, a partial cut has nothing
+// that the last whole one lacks. A broker that does not answer may be taking writes, though.
+bool CutTaker::would_hide_whole_cut(const HeldInstant& instant) const {
+    const Shared<archive::Cut>& last = x_chain.last();
+    const bool is_sealed = x_context.services.replicas.hold().is_sealed();
+    if (last == nullptr || !last->name.is_whole || x_check.has_damage() ||
+        archive::has_news(*last, *x_state,
+                          is_sealed ? x_shrunk.mirrors() : std::set<kafka::Uuid>())) {
+        return false;
+    }
+    const Duration age = x_context.broker.loop().now() - x_was_whole_at;
+    const auto has_answered = [](const auto& report) { return report.second.has_value(); };
+    return is_sealed || x_shrunk.waiting_count() > 0 ||
+           (to_millis(age) < idle_millis_max(x_context.broker.settings()) &&
+            (age < kSilentBrokerTime || std::ranges::all_of(instant.reports, has_answered)));
+}
+
+// A jump of the clock gets a cut of its own, from which a restore learns of it.
+void CutTaker::fill_header(kafka::CutHeader& header) {
+    const std::int64_t offset =
+        x_context.broker.now_ms() - to_millis(x_context.broker.loop().now() - Instant());
+    if (std::abs(offset - std::exchange(x_clock_offset_ms, offset)) > kClockJumpMillis) {
+        x_chain.doubt_last();
+    }
+    header.previous_number = x_chain.last() == nullptr ? -1 : x_chain.last()->name.number;
+    header.previous_until_ms = x_current_until_ms;
+    describe_cluster(x_context, header);
+    x_keeper.note_window(header);
+}
+
 // The state is kept whatever fails, so that no upload is repeated.
-Job<> CutTaker::upload_and_append(archive::CutDraft& draft, std::int64_t time_ms) {
+Job<> CutTaker::upload_and_append(archive::CutDraft& draft, const HeldInstant& instant) {
+    const std::int64_t time_ms = instant.time_ms;
     Status checked;
     const bool has_orders = !draft.busy_brokers().empty();
     if (has_orders) {
@@ -167,14 +232,22 @@ Job<> CutTaker::upload_and_append(archive::CutDraft& draft, std::int64_t time_ms
     }
     x_state = std::make_shared<const archive::Cut>(draft.cut());
     CO_TRY(checked);
+    CO_TRY(co_await x_shrunk.judge(x_state, draft.shrunk()));
     const bool is_whole = draft.misses().count == 0;
+    if (!is_whole && would_hide_whole_cut(instant)) {
+        x_misses = draft.misses();
+        co_return {};
+    }
     if (needs_writing(*x_state, is_whole, time_ms)) {
         if (!has_orders) {
             CO_TRY(co_await x_chain.check_latest());
         }
-        CO_TRY(co_await x_chain.append(*x_state, is_whole, time_ms, x_kept_from));
+        CO_TRY(co_await x_chain.append(*x_state, is_whole, time_ms, x_keeper.kept_from()));
         x_state = x_chain.last();
+        x_current_until_ms = time_ms;
     }
+    x_current_until_ms = std::max(x_current_until_ms, time_ms);
+    x_was_whole_at = is_whole ? x_context.broker.loop().now() : x_was_whole_at;
     x_misses = draft.misses();
     x_whole_at_ms = is_whole ? time_ms : x_whole_at_ms;
     co_return {};
@@ -189,25 +262,36 @@ Job<> CutTaker::take_cut() {
     if (x_state == nullptr) {
         x_state = std::make_shared<const archive::Cut>(CO_TRY(co_await x_chain.open()));
     }
-    if (const auto lost = std::exchange(x_lost, {}); !lost.empty()) {
+    if (const auto lost = std::exchange(x_lost, {})) {
+        x_chain.doubt_last();
         archive::Cut mended = *x_state;
-        archive::forget_objects(mended, lost);
-        if (lost.contains(mended.metadata())) {
+        archive::forget_objects(mended, *lost);
+        if (lost->contains(mended.metadata())) {
             x_export.forget();
         }
         x_state = std::make_shared<const archive::Cut>(std::move(mended));
     }
     const HeldInstant instant = CO_TRY(co_await hold_cluster(x_context));
-    archive::CutDraft draft(*x_state, instant.topics, instant.reports);
+    x_key_problem = archive::key_disagreement(instant.keys);
+    x_is_rewriting = false;
+    archive::CutDraft draft(*x_state, instant.topics, instant.reports,
+                            x_shrunk.guard_after(*x_state));
+    fill_header(draft.header());
     CO_TRY(co_await x_export.bring_up_to_date(draft, x_backup, x_chain.next_number()));
-    CO_TRY(co_await upload_and_append(draft, instant.time_ms));
+    CO_TRY(co_await upload_and_append(draft, instant));
+    tell_askers({});
+    if (!x_lost) {
+        x_check.round_ended();
+    }
     if (x_misses.count == 0) {
         tell_waiters(x_answered_waiters);
     }
 
     // The next cut should begin on time.
     const settings::BackupSettings& settings = x_context.broker.settings();
-    draft.plan_rewrites({x_context.broker.now_ms(), settings.retention_ms});
+    x_is_rewriting = true;
+    draft.plan_rewrites(
+        {x_context.broker.now_ms(), settings.retention_ms, archive::is_crowded(*x_state)});
     if (!draft.busy_brokers().empty()) {
         CO_TRY(co_await run_orders(
             draft, std::max(began + settings.interval * 3 / 4,
@@ -215,109 +299,6 @@ Job<> CutTaker::take_cut() {
         archive::Cut rewritten = *x_state;
         rewritten.topics = draft.cut().topics;
         x_state = std::make_shared<const archive::Cut>(std::move(rewritten));
-    }
-    co_return {};
-}
-
-Job<> CutTaker::keep_collecting() {
-    runtime::Loop& loop = x_context.broker.loop();
-    for (std::optional<Instant> ran_at;;) {
-        CO_TRY(co_await jobs::after(x_context.broker.loop(), kCollectorTick));
-        const Duration usual = 1ms * idle_millis_max(x_context.broker.settings());
-        const Duration pause =
-            x_collector_problem.empty() ? usual : std::min(usual, kCollectorRetry);
-        if (x_state == nullptr || x_chain.last() == nullptr ||
-            (ran_at && loop.now() - *ran_at < pause)) {
-            continue;
-        }
-        const Status collected = co_await collect();
-        note_problem(x_collector_problem, with_context("old cuts are not deleted", collected),
-                     loop.now());
-        ran_at = loop.now();
-    }
-}
-
-// The last cut decides, and not the state: another controller would go on from it.
-Job<> CutTaker::collect() {
-    const Shared<archive::Cut> newest = x_chain.last();
-    auto cuts = CO_TRY(co_await x_chain.list_checked(x_backup.keys().cuts()));
-    std::erase_if(cuts, [&](const auto& cut) { return cut.number > newest->name.number; });
-    const bool is_held = x_context.services.config.values().cleaner.is_held;
-    const std::int64_t window_start =
-        is_held ? -1 : x_context.broker.now_ms() - x_context.broker.settings().retention_ms;
-    archive::Collection result =
-        CO_TRY(co_await archive::collect(x_backup, cuts, newest, window_start));
-    const auto is_listed = [&](const auto& cut) { return std::ranges::binary_search(cuts, cut); };
-    if (!is_listed(newest->name) || !std::ranges::all_of(newest->parents, is_listed)) {
-        x_chain.doubt_last();
-    }
-    if (!result.lost.empty()) {
-        log_error("backup",
-                  "{} objects of {} are missing or short, such as {}; their records are "
-                  "uploaded again",
-                  result.lost.size(), newest->name.describe(), result.lost.begin()->to_string());
-        note_lost(result.lost);
-    }
-    CO_TRY(co_await release_stray_pins(result.pins));
-    if (!result.oldest_kept) {
-        co_return {};
-    }
-    x_kept_from = result.oldest_kept->number;
-    x_pinned_topics = std::move(result.pinned_topics);
-    if (result.deleted_count > 0) {
-        constexpr events::Kind kExpired{"backup_expired", "backup", LogLevel::info,
-                                        events::Weight::change};
-        x_context.services.events.emit(
-            {kExpired, events::of_cluster("backup"), "old cuts are deleted",
-             fmt::format("{} objects that are older than {}", result.deleted_count,
-                         result.oldest_kept->describe()),
-             fmt::format("of millrace.backup.retention.ms={}",
-                         x_context.broker.settings().retention_ms)});
-    }
-    if (!result.reads_other_clusters && result.oldest_kept->is_whole) {
-        CO_TRY(co_await release_origin(*result.oldest_kept));
-    }
-    co_return {};
-}
-
-Job<> CutTaker::release_origin(archive::CutName oldest_kept) {
-    const std::vector<kafka::RestoreOrder> orders = x_context.watch.value().restores;
-    for (const kafka::RestoreOrder& order : orders) {
-        if (order.origins.empty() || order.opened_ms < 0 ||
-            order.opened_ms >= oldest_kept.time_ms) {
-            continue;
-        }
-        const std::string owner = pin_of(order, x_backup.cluster_id(), true).owner;
-        for (const std::string& id : order.origins) {
-            const archive::Backup origin(x_backup.store(), id);
-            CO_TRY(co_await origin.unpin_all(
-                [&](const archive::Pin& pin) { return pin.owner == owner; }));
-            log_info("backup", "this cluster needs no object of the cluster {} any more", id);
-        }
-        CO_TRY(co_await x_context.watch.change_order(
-            x_context.znodes, order.id, [](kafka::RestoreOrder& own) { own.origins.clear(); }));
-    }
-    co_return {};
-}
-
-// A controller that has died in the middle of an order leaves such a pin. One that is found twice
-// belongs to no order that is about to be stored.
-Job<> CutTaker::release_stray_pins(std::vector<archive::Pin> pins) {
-    const std::string own = bucket::cluster_directory(x_backup.cluster_id()) + ".";
-    const auto is_needed = [&](const archive::Pin& pin) {
-        return !pin.owner.starts_with(own) ||
-               std::ranges::any_of(x_context.watch.value().restores, [&](const auto& order) {
-                   return is_running(order) &&
-                          pin_of(order, x_backup.cluster_id(), false).owner == pin.owner;
-               });
-    };
-    std::erase_if(pins, is_needed);
-    const std::set<std::string> before = std::exchange(x_stray_pins, {});
-    for (const archive::Pin& pin : pins) {
-        x_stray_pins.insert(pin.owner);
-        if (before.contains(pin.owner)) {
-            CO_TRY(co_await x_backup.unpin(pin));
-        }
     }
     co_return {};
 }

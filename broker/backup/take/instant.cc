@@ -5,6 +5,7 @@
 
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -91,6 +92,9 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
     }
     brokers = CO_TRY(co_await ask_all(context, brokers, Work::greet, {}));
     HeldInstant instant;
+    for (const auto& [id, body] : brokers) {
+        instant.keys[id] = words_of(body ? as_text(*body) : "", " ");
+    }
     kafka::HoldOrder order;
     Bodies released;
     for (const int limit_ms : kHoldLimitsMs) {

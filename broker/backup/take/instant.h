@@ -10,6 +10,7 @@ struct HeldInstant {
     std::int64_t time_ms = 0;
     archive::Reports reports = {};
     std::vector<archive::KnownTopic> topics = {};
+    archive::Fingerprints keys = {};
 };
 
 // A broker that fails only has an error in its report.

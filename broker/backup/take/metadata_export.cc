@@ -115,13 +115,20 @@ Job<MetadataExport::Nodes> MetadataExport::read_nodes() {
     co_return nodes;
 }
 
-Job<> MetadataExport::write_nodes(archive::Backup backup, std::int64_t birth) {
+Job<> MetadataExport::write_nodes(archive::Backup backup, std::int64_t birth,
+                                  archive::ObjectId before) {
+    // A change of the controller is no change of the metadata.
+    if (x_sealed.empty() && before.birth >= 0) {
+        x_sealed = (co_await backup.read_metadata(before)).value_or(Bytes());
+        x_object = before;
+    }
     const Nodes nodes = CO_TRY(co_await read_nodes());
     kafka::CutMetadata metadata;
     for (const auto& [path, data] : nodes) {
         metadata.nodes.push_back({to_bytes(path), data});
     }
-    const std::string key = CO_TRY(co_await x_context.broker.key_for(backup.cluster_id()));
+    const std::string key = CO_TRY(co_await x_context.broker.keyring.keys_for(backup)).front();
+    x_fingerprint = archive::fingerprint_of(key);
     auto sealing = backup.store().compute<Bytes>([key, metadata = std::move(metadata)] {
         return Result<Bytes>(sasl::seal(key, body_of(metadata)));
     });
@@ -144,11 +151,15 @@ Job<> MetadataExport::bring_up_to_date(archive::CutDraft& draft, archive::Backup
     const auto notices = CO_TRY(co_await read_notices());
     const bool has_changed = notices != before || now - x_read_at > kExportAgeMax;
     CO_TRY(co_await read_topics(draft, has_changed));
+    kafka::CutHeader& header = draft.header();
     if (has_changed) {
-        CO_TRY(co_await write_nodes(backup, birth));
+        CO_TRY(co_await write_nodes(backup, birth, {header.metadata_birth, header.metadata_nonce}));
         x_read_at = now;
     }
-    kafka::CutHeader& header = draft.header();
+    const std::string former = std::exchange(header.key_fingerprint, x_fingerprint);
+    if (!former.empty() && former != x_fingerprint) {
+        header.key_since_ms = x_context.broker.now_ms();
+    }
     header.metadata_birth = x_object.birth;
     header.metadata_nonce = x_object.nonce;
     header.levels.clear();

@@ -13,7 +13,7 @@ class MetadataExport {
     // Puts the settings of topics into the draft, and fills its header. Other metadata that have
     // changed are written to the bucket. The draft must be kept after a success, and only then.
     Job<> bring_up_to_date(archive::CutDraft& draft, archive::Backup backup, std::int64_t birth);
-    // The next call writes the metadata in any case.
+    // The next call writes the metadata, unless it finds them intact.
     void forget() {
         x_notices.clear();
         x_sealed.clear();
@@ -28,11 +28,12 @@ class MetadataExport {
     Job<> read_topics(archive::CutDraft& draft, bool reads_all);
     Job<> read_node(std::string path, Nodes& nodes, std::vector<std::string>& children);
     Job<Nodes> read_nodes();
-    Job<> write_nodes(archive::Backup backup, std::int64_t birth);
+    Job<> write_nodes(archive::Backup backup, std::int64_t birth, archive::ObjectId before);
 
     ControlContext& x_context;
     std::vector<std::int64_t> x_notices;  // the zxids of their folders at the last export
     Instant x_read_at{};
+    std::string x_fingerprint;
     Bytes x_sealed;  // as last written
     archive::ObjectId x_object;
 };

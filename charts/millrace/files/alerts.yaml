@@ -226,6 +226,24 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value }} replicas of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} have a problem with the bucket."
+  - alert: MillraceClockDoubted
+    expr: millrace_broker_clock_doubted{millrace_role="broker"} > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The clock of {{ $labels.namespace }}/{{ $labels.pod }} is in doubt, which holds or delays expiry."
+  - alert: MillraceBucketUnusable
+    expr: millrace_broker_tier_bucket_failing{millrace_role="broker"} > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The requests of {{ $labels.namespace }}/{{ $labels.pod }} to the bucket fail."
+  - alert: MillraceTieredObjectsExpire
+    expr: millrace_broker_tier_bucket_expires_objects{millrace_role="broker"} > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.namespace }}/{{ $labels.pod }} has found a rule of the bucket that expires objects."
   - alert: MillraceRemoteReadsFail
     expr: >-
       sum by (namespace, millrace_cluster, topic)
@@ -244,6 +262,18 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The backup of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has no recent whole cut."
+  - alert: MillraceBackupProblem
+    expr: max by (namespace, millrace_cluster) (millrace_backup_problem{millrace_role="broker"}) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The backup of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has a problem, and may not be restorable."
+  - alert: MillraceBackupWarning
+    expr: max by (namespace, millrace_cluster) (millrace_backup_warnings{millrace_role="broker"}) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "The backup of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} may not restore all of its window."
   - alert: MillraceBackupConflict
     expr: max by (namespace, millrace_cluster) (millrace_backup_conflict{millrace_role="broker"}) > 0
     for: 1m

@@ -1,4 +1,4 @@
-// How old the backup is, what hinders it, and how far the restores are.
+// What the backup can restore, what hinders it, and how far the restores are.
 import { address } from "../address.js";
 import { count, moment, size, timeSpan, UNKNOWN } from "../format.js";
 import { List } from "../list.js";
@@ -54,22 +54,36 @@ function troubles(session, { closed, conflict, problem }) {
   ];
 }
 
-/** @param {Backup} backup */
-function summary(backup) {
+/** What the controller's checks have shown. @param {Backup} backup @returns {[string, Child][]} */
+function evidence({ restorable_from: from, restorable_until: until, verified_at, all_read_at, key, key_since }) {
+  return [
+    ["Restorable", from === null ? UNKNOWN : ["from ", moment(from), " to ", moment(until)]],
+    ["Last verified", moment(verified_at)],
+    ["All objects read", moment(all_read_at)],
+    ["Key", key ? [code(key), key_since !== null && [" since ", moment(key_since)]] : UNKNOWN],
+  ];
+}
+
+/** @param {Session} session @param {Backup} backup */
+function summary(session, backup) {
   const unlisted = (backup.missed_count ?? 0) - backup.missed.length;
   return [
+    backup.warnings.map((text) => notice("warning", h("strong", null, "Warning: "), text)),
     figures([
-      ageFigure("Age of the last whole cut", backup),
+      ageFigure("A restore would lose", backup),
       ["Missed partitions", count(backup.missed_count), Boolean(backup.missed_count) && "warning"],
       ["Interval", backup.interval_ms < 1000 ? `${backup.interval_ms} ms` : timeSpan(backup.interval_ms)],
       ["Cuts are kept for", timeSpan(backup.retention_ms)],
     ]),
     facts([
+      ...evidence(backup),
       ["Last whole cut", cut(backup.last_whole_cut)],
       ["Last cut", cut(backup.last_cut)],
       ["Bucket", code(backup.bucket)],
       ["Cluster ID", code(backup.cluster_id)],
+      ["To restore a topic", command(session, "restore --topic NAME --as NEW_NAME")],
     ]),
+    backup.bucket_rules.length > 0 && section("Rules of the bucket", sentences(backup.bucket_rules)),
     backup.missed.length > 0 &&
       section("Partitions that the last cut has missed", sentences(backup.missed), unlisted > 0 && muted(`And ${count(unlisted)} more.`)),
   ];
@@ -118,7 +132,7 @@ export function backupPage(session, path) {
   const list = new List("restores", "", RESTORES_ON_A_PAGE);
   const view = (/** @type {Routes["backup"]} */ answer) => [
     troubles(session, answer),
-    answer.backup ? summary(answer.backup) : h("p", { key: "off" }, muted("This cluster has no continuous backup.")),
+    answer.backup ? summary(session, answer.backup) : h("p", { key: "off" }, muted("This cluster has no continuous backup.")),
     restores(session, list, answer.restores),
   ];
   return path.length === 0 && [heading("Backup"), poll("backup", list.query, view)];

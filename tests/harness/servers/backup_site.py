@@ -9,7 +9,7 @@ SECRET = "the-secret-of-the-backup"
 WITH_SECRET = [f"millrace.backup.secret={SECRET}"]
 BACKUP = [*WITH_SECRET, "millrace.backup.enable=true", "millrace.backup.interval.ms=300"]
 EXPECTS_RESTORE = [*WITH_SECRET, "millrace.restore.expected=true"]
-ACTIONS = ["list", "verify", "purge", "unpin", "restore", "confirm", "resume"]
+ACTIONS = ["list", "verify", "purge", "unpin", "restore", "confirm", "resume", "plan", "cancel", "attest", "retire", "seal", "unseal"]
 SERVING = "unconfirmed", "done"
 EPOCH_DISTANCE = 10_000  # by which a restore raises the leader epochs
 REQUEST_TIMED_OUT, NOT_CONTROLLER = 7, 41

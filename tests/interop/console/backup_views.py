@@ -131,7 +131,7 @@ class Views:
         self.page.shows("Healthy", "Age of the backup")
         self.page.review(self.checks, "overview with a backup", self.pictures)
         self.page.click("Backup")
-        self.page.shows("Age of the last whole cut", str(self.bucket), "300 ms", "7 days")
+        self.page.shows("A restore would lose", "Restorable", "Last verified", "restore --topic NAME", str(self.bucket), "300 ms", "7 days")
 
     def missed(self):
         self.old.brokers[1].stop()

@@ -79,6 +79,15 @@ TEST_CASE_METHOD(BackedUp, "A backup without a cut has no figures, and is a prob
     }
 }
 
+TEST_CASE_METHOD(BackedUp, "The page says what can be restored, once that is known") {
+    REQUIRE(page()["backup"].at("restorable_from").is_null());
+    described.restorable_from_ms = 5;
+    described.warnings = {"cut 3 has vanished"};
+    REQUIRE(page()["backup"]["restorable_from"] == 5);
+    REQUIRE(page()["backup"]["warnings"][0] == "cut 3 has vanished");
+    REQUIRE(problems() == Sentences{"The backup has a warning."});
+}
+
 TEST_CASE_METHOD(BackedUp, "The overview names the worst trouble of the backup") {
     described.missed_count = 2;
     described.missed = {"t-0 has no leader"};

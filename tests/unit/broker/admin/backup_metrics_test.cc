@@ -60,6 +60,20 @@ TEST_CASE_METHOD(BackedUp, "A backup without a cut has no age, and a gauge says 
     REQUIRE(value("age_unknown") == "1");
 }
 
+TEST_CASE_METHOD(BackedUp, "The restorable times are absent until a check has shown them") {
+    REQUIRE(value("restorable_from_timestamp_seconds") == "absent");
+    REQUIRE(value("verified_timestamp_seconds") == "absent");
+    backup.restorable_from_ms = 20'000;
+    backup.verified_at_ms = 90'000;
+    backup.key_fingerprint = "ab12";
+    backup.bucket_rules = {"objects expire"};
+    REQUIRE(value("restorable_from_timestamp_seconds") == "20");
+    REQUIRE(value("verified_timestamp_seconds") == "90");
+    REQUIRE(value(R"(key_info{fingerprint="ab12"})") == "1");
+    REQUIRE(value("bucket_rules") == "1");
+    REQUIRE(value("warnings") == "0");
+}
+
 TEST_CASE_METHOD(BackedUp, "Missed partitions, a problem and a conflict each have a gauge") {
     backup.last_cut.is_whole = false;
     REQUIRE(value("missed_partitions") == "absent");

@@ -1,0 +1,217 @@
+#include "broker/backup/take/backup_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace millrace::broker::backup {
+namespace {
+
+// A check of a large backup is rarer: each interval pays for one page of a listing.
+constexpr std::int64_t kIntervalsPerCheckMin = 10;
+constexpr std::int64_t kListedPerInterval = 1000;
+// What a partition costs, in listed objects.
+constexpr std::int64_t kPartitionWeight = 10;
+constexpr std::int64_t kTieredPartitionWeight = 500;
+constexpr Duration kCheckPauseMax = 3600s;
+constexpr Duration kCheckAllowanceMin = 30s;
+constexpr int kCheckRetriesPerPause = 4;
+
+constexpr events::Kind kBackupDamaged{"backup_damaged", "backup", LogLevel::error,
+                                      events::Weight::audit};
+constexpr events::Kind kWindowDamaged{"backup_window_damaged", "backup", LogLevel::warning,
+                                      events::Weight::audit};
+
+std::int64_t weight_of_partitions(const archive::Cut& cut) {
+    std::int64_t weight = 0;
+    for (const auto& [id, topic] : cut.topics) {
+        for (const Shared<archive::Image>& image : topic->partitions) {
+            weight += image->tier.end_offset > 0 ? kTieredPartitionWeight : kPartitionWeight;
+        }
+    }
+    return weight;
+}
+
+}  // namespace
+
+BackupCheck::BackupCheck(ControlContext& context, archive::Backup backup, CutChain& chain,
+                         Mend mend)
+    : x_context(context), x_backup(std::move(backup)), x_chain(chain), x_mend(std::move(mend)) {
+    x_jobs.start(keep_checking(), [](const Status& /*never*/) {});
+}
+
+Duration BackupCheck::pause() const {
+    const auto weight = static_cast<std::int64_t>(x_audit.object_count()) + x_partition_weight;
+    const Duration interval = std::min(x_context.broker.settings().interval, kCheckPauseMax);
+    return std::min(interval * std::max(kIntervalsPerCheckMin, weight / kListedPerInterval),
+                    kCheckPauseMax);
+}
+
+Duration BackupCheck::period() const {
+    return pause() + std::max(pause(), kCheckAllowanceMin) + 2 * x_took;
+}
+
+void BackupCheck::round_ended() {
+    x_awaits_round |= x_chain.take_loss() && !has_damage();
+    if (x_chain.last() != nullptr && std::exchange(x_awaits_round, false)) {
+        x_due = x_context.broker.loop().now();
+        x_wake.notify();
+    }
+}
+
+void BackupCheck::suspect(const std::set<archive::ObjectId>& objects) {
+    x_audit.suspect(objects);
+    x_awaits_round = true;
+}
+
+Job<> BackupCheck::keep_checking() {
+    runtime::Loop& loop = x_context.broker.loop();
+    for (;;) {
+        while (!x_due || loop.now() < *x_due) {
+            CO_TRY(co_await x_wake.wait(x_due ? *x_due - loop.now() : kCheckPauseMax));
+        }
+        x_due.reset();
+        const Status checked = co_await check();
+        if (checked || checked.error().code != Errc::conflict) {
+            x_failure = checked ? "" : "the backup cannot be verified: " + checked.error().message;
+        }
+        x_due = x_due.value_or(loop.now() + (checked ? pause() : pause() / kCheckRetriesPerPause));
+    }
+}
+
+Job<> BackupCheck::check() {
+    const settings::BackupSettings settings = x_context.broker.settings();
+    const Instant began = x_context.broker.loop().now();
+    const std::int64_t began_ms = x_context.broker.now_ms();
+    x_backup.store().store().ask_for_rules([](const Status& /*may_lack_the_right*/) {});
+    CO_TRY(co_await x_chain.check_latest());
+    CO_TRY(co_await x_backup.mark());
+    const Shared<archive::Cut> newest = x_chain.last();
+    x_partition_weight = weight_of_partitions(*newest);
+    x_pass_began_ms = x_audit.is_within_pass() ? x_pass_began_ms : began_ms;
+    std::set<std::string> origins;
+    for (const kafka::RestoreOrder& order : x_context.watch.value().restores) {
+        origins.insert(order.origins.begin(), order.origins.end());
+    }
+    x_audit.set_origins(std::move(origins));
+    const auto intervals = std::max<std::int64_t>(pause() / settings.interval, 1);
+    const archive::AuditReport report = CO_TRY(
+        co_await x_audit.run(newest, static_cast<std::uint64_t>(settings.check_bytes * intervals)));
+    x_took = x_context.broker.loop().now() - began;
+    if (report.needs_full_cut || !report.lost_objects.empty()) {
+        x_mend(report.lost_objects);
+        x_awaits_round |= !has_damage();
+    }
+    if (report.newest.count > 0) {
+        note_damage(*newest, report);
+        co_return {};
+    }
+    x_damage.clear();
+    x_passed_at = began;
+    x_verified_at_ms = began_ms;
+    x_all_read_at_ms = report.ends_pass ? x_pass_began_ms : x_all_read_at_ms;
+    note_window(report);
+    if (const auto pins = co_await x_backup.list_pins()) {
+        x_has_twin = std::ranges::count(*pins, kTwinOwner, &archive::Pin::owner) > 0;
+    }
+    co_return {};
+}
+
+void BackupCheck::note_damage(const archive::Cut& newest, const archive::AuditReport& report) {
+    const std::string& fault = report.newest.faults.front();
+    if (!has_damage()) {
+        x_context.services.events.emit({kBackupDamaged, events::of_cluster("backup"),
+                                        newest.name.describe() + " cannot be restored",
+                                        archive::counted(report.newest.count, "fault"), fault});
+    }
+    x_restorable.clear();
+    x_damage = fmt::format(
+        "{} cannot be restored: {}. The brokers upload again what their disks have. Find out what "
+        "deletes or alters objects in the bucket",
+        newest.name.describe(), fault);
+    kafka::PositionReport tiered;
+    for (const archive::PartitionId& id : report.newest.damaged_tiers) {
+        tiered.positions.push_back({.topic_id = id.topic_id, .index = id.index});
+    }
+    for (const std::int32_t broker : x_context.live_brokers()) {
+        if (!tiered.positions.empty()) {
+            (void)x_context.call(broker, Work::doubt,
+                                 body_of(tiered));  // repeated by the next check
+        }
+    }
+}
+
+void BackupCheck::note_window(const archive::AuditReport& report) {
+    x_restorable = report.restorable;
+    x_lacks_key = report.earlier.has_wrong_key;
+    const std::string before = std::exchange(x_window_loss, "");
+    if (report.earlier.count == 0) {
+        return;
+    }
+    const std::string what =
+        fmt::format("not all cuts before {} can be restored",
+                    x_restorable.empty() ? "the last one" : x_restorable.front().describe());
+    x_window_loss = what + ": " + report.earlier.faults.front();
+    if (!before.starts_with(what)) {
+        x_context.services.events.emit({kWindowDamaged, events::of_cluster("backup"), what, "",
+                                        report.earlier.faults.front()});
+    }
+}
+
+std::string BackupCheck::problem() const {
+    if (has_damage() || !x_failure.empty()) {
+        return has_damage() ? x_damage : x_failure;
+    }
+    const Duration age = x_context.broker.loop().now() - x_passed_at;
+    if (x_verified_at_ms < 0 && x_chain.last() != nullptr && age > kCheckAllowanceMin) {
+        return "the new controller has not verified the backup yet";
+    }
+    if (x_verified_at_ms >= 0 && age > period()) {
+        return fmt::format(
+            "no check has verified the backup within {} seconds; try the store with "
+            "millrace bucket check",
+            period() / 1s);
+    }
+    return "";
+}
+
+void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
+    if (out.problem.empty()) {
+        out.problem = problem();
+    }
+    out.is_unrestorable = has_damage();
+    out.verified_at_ms = x_verified_at_ms;
+    out.all_read_at_ms = x_all_read_at_ms;
+    out.check_period_ms = to_millis(period());
+    out.lacks_former_key = x_lacks_key;
+    out.bucket_rules = x_backup.store().store().observed().rules.all();
+    if (!x_restorable.empty()) {
+        // The cuts before the last one at the start of the window may be deleted before the next check.
+        const auto now = x_context.broker.loop().expiry_now();
+        const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
+        const auto inside = std::ranges::upper_bound(x_restorable.begin() + 1, x_restorable.end(),
+                                                     is_held ? -1 : now->millis - out.retention_ms,
+                                                     {}, &archive::CutName::time_ms);
+        const bool has_outrun = !is_held &&
+                                out.last_whole_cut.number > x_restorable.back().number &&
+                                x_restorable.back().time_ms < now->millis - out.retention_ms;
+        out.restorable_from_ms =
+            has_outrun ? out.last_whole_cut.time_ms : std::prev(inside)->time_ms;
+        out.restorable_until_ms = out.whole_at_ms;
+    }
+    if (!x_window_loss.empty()) {
+        out.warnings.push_back(x_window_loss);
+    }
+    if (!x_backup.store().store().observed().rules.expiry.empty()) {
+        out.warnings.emplace_back(
+            "a rule of the bucket expires objects, and cuts need objects of any age");
+    }
+    if (x_has_twin) {
+        out.warnings.push_back(fmt::format(
+            "another cluster with the same id has stopped its backup because of this one, and pins "
+            "its last cut. When it is gone, run millrace backup unpin --owner {}",
+            kTwinOwner));
+    }
+}
+
+}  // namespace millrace::broker::backup

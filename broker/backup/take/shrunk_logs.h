@@ -1,0 +1,36 @@
+// Decides about logs that lack records of the backup. The backup follows a log if an order or a
+// setting explains the loss. Otherwise its disk was replaced or has gone back, and a person decides.
+#pragma once
+
+#include "broker/backup/context/control_context.h"
+#include "broker/backup/format/cut_draft.h"
+#include "broker/backup/format/tiered_part.h"
+
+namespace millrace::broker::backup {
+
+class ShrunkLogs {
+ public:
+    explicit ShrunkLogs(ControlContext& context) : x_context(context) {}
+
+    // For the draft that follows this state.
+    archive::CutDraft::Guard guard_after(const archive::Cut& state);
+    // Takes the partitions that the guard has kept in this state.
+    Job<> judge(Shared<archive::Cut> state, std::vector<archive::Position> shrunk);
+    // The next cut follows all logs that wait for a decision.
+    void accept_all() { x_accepted.merge(std::exchange(x_waiting, {})); }
+    std::size_t waiting_count() const { return x_waiting.size(); }
+    // Empty unless a log waits.
+    std::string problem() const;
+    const std::set<kafka::Uuid>& mirrors() const { return x_mirrors; }
+
+ private:
+    Job<> judge_one(const archive::Cut& state, const archive::Position& position);
+
+    ControlContext& x_context;
+    std::set<archive::PartitionId> x_waiting;
+    std::set<archive::PartitionId> x_accepted;
+    std::set<kafka::Uuid> x_mirrors;  // also former ones, until a cut has had all of them
+    std::set<kafka::Uuid> x_present_mirrors;
+};
+
+}  // namespace millrace::broker::backup

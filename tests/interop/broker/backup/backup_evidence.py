@@ -1,0 +1,267 @@
+#!/usr/bin/env python3
+"""The status of a backup says what a restore would find: after damage, with other keys, after a stop, and with disks that have gone back.
+
+Usage: backup_evidence.py BIN [PART...]
+"""
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import shutil
+import sys
+
+from harness.clients.aged_router import Fault
+from harness.servers.aged_processes import flip
+from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
+from harness.servers.rig import run_parts
+from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
+
+NOT_ENOUGH_REPLICAS = 19
+RARE_CUTS = ["millrace.backup.interval.ms=600000", "controlled.shutdown.retry.backoff.ms=100"]
+OTHER_SECRET = "millrace.backup.secret=another-secret-than-that"
+
+
+def begin(rig, count=1, settings=()):
+    store = Directory(rig.folder / "bucket")
+    site, backups = backed_up(rig, store, count, ["millrace.backup.interval.ms=100", *settings])
+    backups.wait(lambda found: found["last_cut"]["is_whole"], "the first cut is taken")
+    return store, site, backups
+
+
+def await_green(backups, field="all_read_at_ms"):
+    """Returns the status after a check that has begun later than this call."""
+    began = now_millis()
+    return backups.wait(lambda found: found[field] > began and not found["problem"] and not found["missed_count"], "a check passes")
+
+
+def restored(rig, store, *places, settings=(), **request):
+    target, backups = restore_target(rig, store, settings=settings)
+    backups.restore(**request)
+    values = [value for place in places for value in target.values(place)]
+    target.kill()
+    return values
+
+
+def files(store, part, word=b""):
+    found = [store.folder / key for key in store.objects() if part in key and word in (store.folder / key).read_bytes()]
+    assert found, f"no object below {part} has {word}"
+    return found
+
+
+def rot(file):
+    """No listing shows this damage."""
+    before = file.stat()
+    flip(file, 30)
+    os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+
+def idle_damage(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "kept")
+    backups.await_cut()
+    rig.checks.equal("an intact backup has no warning", await_green(backups)["warnings"], [])
+    for part, spoil in [*itertools.product(("/packs/", "/metadata/", "/cuts/"), (rot, os.unlink)), ("backups/", os.unlink), ("", os.unlink)]:
+        for file in files(store, part):
+            spoil(file)
+        found = await_green(backups)
+        rig.checks.equal(f"after {spoil.__name__} of '{part}', both ends of the promised time are restored",
+                         [restored(rig, store, place), restored(rig, store, place, time_ms=found["restorable_from_ms"])], [["kept"]] * 2)
+        rig.checks.check(f"and the loss of earlier cuts is named: {found['warnings']}", found["warnings"])
+
+
+def large_backup(rig):
+    """Each check reads only one object in turn, as if the backup were large. Only cuts in the middle of the window have the topic."""
+    store, site, backups = begin(rig, settings=["millrace.backup.check.bytes=0"])
+    site.restart()
+    site.write(site.create("brief"), "brief-record")
+    for _ in range(3):
+        needs_it = backups.await_cut()
+        site.restart()
+    site.delete("brief")
+    site.restart()
+    before = await_green(backups, "verified_at_ms")["restorable_from_ms"]
+    (file,) = files(store, "/packs/", b"brief-record")
+    intact = file.read_bytes()
+    for spoil in os.unlink, lambda path: flip(path, 30):
+        spoil(file)
+        for _ in range(2):
+            found = await_green(backups, "verified_at_ms")
+            rig.checks.check("the restorable time begins after the damage",
+                             found["restorable_from_ms"] > needs_it["time_ms"] and file.name in str(found["warnings"]), found)
+        file.write_bytes(intact)
+        found = await_green(backups, "verified_at_ms")
+        rig.checks.equal("it comes back with the object", (found["restorable_from_ms"], found["warnings"]), (before, []))
+
+
+def tiered_damage(rig):
+    store, site, backups = begin(rig)
+    site.fill(place := site.create("events", settings={**TIERED, "local.retention.bytes": "-2"}), 4)
+    wait(lambda: len(remote_segments(store, site.prefix(place))) >= 3, "segments are tiered")
+    for part, spoil in itertools.product(("/segments/", "/manifests/"), (rot, os.unlink)):
+        await_green(backups)
+        for file in files(store, part):
+            spoil(file)
+        await_green(backups)
+        rig.checks.check(f"after {spoil.__name__} of {part}, all is uploaded again", restored(rig, store, place) == site.values(place))
+    site.configure("events", TIERED)
+    site.await_remote(place)
+    for file in files(store, "/segments/"):
+        rot(file)
+    backups.wait(lambda found: found["is_unrestorable"] or found["missed_count"], "the status fails")
+    rig.passed("what no disk has any more fails the status")
+
+
+def changed_key(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "kept")
+    cut, first = backups.await_cut(), await_green(backups)
+    site.restart(OTHER_SECRET)
+    found = await_green(backups)
+    rig.checks.check(f"another secret shortens the restorable time: {found['warnings']}",
+                     found["lacks_former_key"] and found["key_fingerprint"] != first["key_fingerprint"] and
+                     min(found["restorable_from_ms"], found["key_since_ms"]) > cut["time_ms"], found)
+    rig.checks.check("verify fails on an earlier cut", "the key is wrong" in str(backups.run("verify", cut=cut["number"])["faults"]))
+    site.restart(former := f"millrace.backup.former.secrets=a-still-older-secret, {SECRET}")
+    found = await_green(backups)
+    rig.checks.equal("the former secret brings it back", (found["restorable_from_ms"], found["warnings"]), (first["restorable_from_ms"], []))
+    rig.checks.equal("and restores", restored(rig, store, place, settings=[OTHER_SECRET, former], cut=cut["number"]), ["kept"])
+
+
+def mistyped_key(rig):
+    _, site, backups = begin(rig, 2)
+    site.brokers[1].stop()
+    site.brokers[1].settings.append(OTHER_SECRET)
+    site.start()
+    backups.wait(lambda found: "the same millrace.backup.secret" in found["problem"], "the keys are compared")
+    rig.passed("a broker with another secret fails the status")
+
+
+def older_disk(rig, is_empty=False):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "first")
+    data, copy = site.folder / "broker-0/data", rig.folder / "copy"
+    site.stop()
+    shutil.copytree(data, copy, ignore=shutil.ignore_patterns("*") if is_empty else None)
+    site.start().write(place, "second")
+    cut = backups.await_cut()
+    site.brokers[0].kill()
+    shutil.rmtree(data)
+    copy.rename(data)
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    for value in "abc":
+        site.write(place, value)
+    site.restart()
+    found = backups.wait(lambda found: found["lost_partitions"] and found, "it is noticed although the log has grown")
+    rig.checks.equal(f"no cut is written: {found['problem']}", found["last_cut"], cut)
+    rig.checks.equal("a restore has the lost records", restored(rig, store, place), ["first", "second"])
+    backups.run("resume")
+    backups.await_cut()
+    rig.checks.equal("after resume it has those of the brokers", restored(rig, store, place), site.values(place))
+
+
+def empty_disk(rig):
+    older_disk(rig, is_empty=True)
+
+
+def running_clone(rig):
+    """The original is idle, so the clone finds nothing foreign."""
+    store, site, backups = begin(rig)
+    site.write(site.create("events"), "of-the-original")
+    cut = backups.await_cut()
+    clone = rig.new_site(store.properties(), 1, BACKUP)
+    for folder in "coordinator/data", "broker-0/data":
+        shutil.copytree(site.folder / folder, clone.folder / folder)
+    of_clone = Backups(clone.start().router)
+    backups.wait(lambda found: found["has_conflict"], "the original finds the clone")
+    of_clone.wait(lambda found: "the same id" in str(found["warnings"]), "the clone is told")
+    rig.checks.equal("the original pins its last cut", [pin["cut"] for pin in backups.listing(site.cluster_id())["pins"]], [cut["number"]])
+    clone.kill()
+    backups.run("resume")
+    rig.checks.equal("resume removes the pin", backups.listing(site.cluster_id())["pins"], [])
+
+
+def all_disks_back(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "first")
+    site.kill()
+    earlier = rig.new_site(store.properties(), 1, BACKUP)
+    for folder in "coordinator/data", "broker-0/data":
+        shutil.copytree(site.folder / folder, earlier.folder / folder)
+    site.start().write(place, "second")
+    backups.await_cut()
+    epoch = site.leader_epoch(place)
+    site.kill()
+    Backups(earlier.start().router).wait(lambda found: found["has_conflict"], "the later cuts are found")
+    wait(lambda: earlier.leader_epoch(place) > epoch + 1000, "no leader epoch is used again")
+    rig.checks.equal("the backup keeps the later records", restored(rig, store, place), ["first", "second"])
+
+
+def damaged_head(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "first-record")
+    for source in "memory", "the bucket":
+        backups.await_cut()
+        site.cluster.shell("set", "/millrace_backup/head", "garbage")
+        if source == "the bucket":
+            site.restart()
+        site.write(place, source)
+        backups.await_cut()
+        rig.checks.check(f"the head is rebuilt from {source}", source in str(await_green(backups)["warnings"]))
+    rig.checks.equal("nothing is uploaded twice", len(files(store, "", b"first-record")), 1)
+    rig.checks.equal("or lost", restored(rig, store, place), site.values(place))
+
+
+def stop_under_writes(rig, count=1):
+    """All brokers get their signal at once."""
+    def produce():
+        with contextlib.suppress(Fault):
+            for number in itertools.count():
+                site.write(places[number % count], str(number))
+                acknowledged.append(str(number))
+
+    store, site, _ = begin(rig, count, RARE_CUTS)
+    site.create("events", count)
+    places, acknowledged = site.places("events"), []
+    site.router.patience = 5
+    with concurrent.futures.ThreadPoolExecutor(count + 1) as pool:
+        pool.submit(produce)
+        wait(lambda: len(acknowledged) > 20, "records are written")
+        list(pool.map(lambda broker: broker.stop(), site.brokers))
+    rig.checks.equal("no acknowledged record is missing", set(acknowledged) - set(restored(rig, store, *places)), set())
+
+
+def stop_of_three(rig):
+    stop_under_writes(rig, 3)
+
+
+def stop_in_turn(rig):
+    store, site, backups = begin(rig, 3, [*RARE_CUTS, "default.replication.factor=1"])
+    site.create("events", 3)
+    places = site.places("events")
+    rig.checks.check("a seal takes a whole cut", backups.run("seal")["cut"]["is_whole"] and backups.describe()["is_sealed"])
+    rig.checks.equal("and refuses writes", {site.send(place, [("key", "refused")], {NOT_ENOUGH_REPLICAS})["error_code"] for place in places},
+                     {NOT_ENOUGH_REPLICAS})
+    backups.run("unseal")
+    for place in places:
+        site.write(place, place)
+    site.stop()
+    rig.checks.check("without a seal, the last cut of an idle cluster is whole too", "-whole-" in max(files(store, "/cuts/")).name)
+    rig.checks.equal("and has everything", restored(rig, store, *places), places)
+
+
+def no_bucket(rig):
+    store = Directory(rig.folder / "bucket")
+    store.folder.rmdir()
+    store.folder.write_text("no directory")
+    site, backups = backed_up(rig, store)
+    rig.checks.equal("the status says that nothing was written", backups.wait(lambda found: found["problem"] and found, "a problem")["has_written"], 0)
+    site.restart(*Directory(rig.folder / "corrected").properties())
+    rig.checks.equal("a corrected bucket is used", await_green(backups)["has_written"], 1)
+
+
+PARTS = [idle_damage, large_backup, tiered_damage, changed_key, mistyped_key, older_disk, empty_disk, running_clone, all_disks_back,
+         damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket]
+
+if __name__ == "__main__":
+    sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

@@ -1,0 +1,122 @@
+// What the check of a backup reads, when keys disagree, and what a cut does with a shorter log.
+#include <catch2/catch.hpp>
+
+#include "broker/backup/format/cut_draft.h"
+#include "broker/backup/format/inventory.h"
+#include "broker/backup/format/keyring.h"
+
+namespace evidence_test {
+
+using namespace millrace;
+using namespace millrace::broker::archive;
+
+struct ListedBucket {
+    Keys keys{"cluster"};
+    std::vector<object_store::Object> objects;
+    Inventory inventory;
+    Inventory::Sample sample;
+
+    std::string pack(std::int64_t birth) const { return keys.records({}, {birth, 1}, true); }
+    void add_packs(std::int64_t first, std::int64_t last) {
+        for (std::int64_t birth = first; birth <= last; ++birth) {
+            objects.push_back({pack(birth), 100, "first"});
+        }
+    }
+    void check(std::uint64_t budget) {
+        const Inventory before = std::exchange(inventory, {});
+        for (const auto& object : objects) {
+            inventory.add(keys, object);
+        }
+        sample = inventory.choose(before, sample.reached, budget);
+    }
+};
+
+TEST_CASE_METHOD(ListedBucket,
+                 "A pass reads each object once, and ends although the backup grows") {
+    const std::uint64_t budget = GENERATE(0U, 2U, 100U) * Inventory::kRequestBytes;
+    add_packs(1, 7);
+    std::vector<std::int64_t> read;
+    do {
+        check(budget);
+        REQUIRE(sample.births.size() <= 1 + budget / Inventory::kRequestBytes);
+        REQUIRE(!inventory.trusts(pack(*sample.births.begin()), 100));
+        read.insert(read.end(), sample.births.rbegin(), sample.births.rend());
+        add_packs(std::ssize(objects) + 1, std::ssize(objects) + 5);
+    } while (sample.reached);
+    REQUIRE(read == std::vector<std::int64_t>{7, 6, 5, 4, 3, 2, 1});
+}
+
+TEST_CASE_METHOD(ListedBucket, "Objects that change or vanish do not wait for their turn") {
+    add_packs(1, 9);
+    objects.push_back({keys.cut({5, 1000}), 10});
+    check(0);
+    objects[1].version = "second";
+    objects[2].size = 99;
+    objects.pop_back();
+    objects.erase(objects.begin());
+    check(0);
+    REQUIRE(sample.suspect_births == std::set<std::int64_t>{1, 2, 3, 5});
+    REQUIRE(sample.last_vanished_cut == 5);
+    REQUIRE(!inventory.trusts(pack(GENERATE(1, 2, 3)), 1));
+    REQUIRE(inventory.trusts(pack(4), 100));
+    REQUIRE(!inventory.trusts(pack(4), 101));
+}
+
+TEST_CASE("Brokers may differ in their keys only if one knows the other's as a former key") {
+    Fingerprints brokers;
+    brokers[1] = {"old"};
+    brokers[2] = {};
+    brokers[3] = {"new"};
+    REQUIRE(key_disagreement(brokers).contains("broker 1 has the key old, and broker 3 has new"));
+    brokers[3].emplace_back("old");
+    REQUIRE(key_disagreement(brokers).empty());
+}
+
+struct TenRecords {
+    kafka::Uuid id{{std::byte{1}}};
+    Image image{.end_offset = 10,
+                .is_missed = false,
+                .uploaded_end = 10,
+                .pieces = {{.end_offset = 10, .size = 1}}};
+    Cut before{.topics = {{id, std::make_shared<const Topic>(
+                                   Topic{"t", 1, {}, {std::make_shared<const Image>(image)}})}}};
+
+    CutDraft draft(std::int64_t end, bool guards) const {
+        Reports reports;
+        reports.emplace(
+            2, std::vector{Position{.topic_id = id, .leader_epoch = 5, .end_offset = end}});
+        return {before, {{id, "t", 1, 1, {2}, {5}}}, reports, [guards](const Position&) {
+                    return guards;
+                }};
+    }
+};
+
+TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarded image as it is") {
+    const std::int64_t end = GENERATE(0, 9, 20);
+    const bool guards = GENERATE(true, false);
+    CutDraft next = draft(end, guards);
+    if (end > 10) {
+        next.take(2, std::vector{UploadResult{.is_diverged = true}});
+    }
+    REQUIRE(next.shrunk().size() == (guards ? 1U : 0U));
+    REQUIRE(next.busy_brokers().empty() == guards);
+    image.is_missed = true;
+    REQUIRE((*next.cut().topics.at(id)->partitions[0] == image) == guards);
+    REQUIRE(has_news(before, next.cut(), {}) == !guards);
+}
+
+TEST_CASE_METHOD(TenRecords,
+                 "A lost object does not cut back an image that no log can fill again") {
+    Cut kept = draft(0, true).cut();
+    forget_objects(kept, {object_of(image.pieces[0])});
+    REQUIRE(kept.topics.at(id)->partitions[0]->pieces == image.pieces);
+}
+
+TEST_CASE_METHOD(TenRecords, "A loss in tiered storage is mended from the log despite the guard") {
+    CutDraft next = draft(20, true);
+    next.take(2, std::vector{UploadResult{.is_diverged = true, .has_tier = true}});
+    REQUIRE(next.shrunk().empty());
+    REQUIRE(next.orders_for(2, 1).at(0).from == 0);
+}
+
+}  // namespace evidence_test
