@@ -219,7 +219,7 @@ Job<Collection> Collector::run(CollectorOrder order) {
     x_result.oldest_kept = order.oldest;
     x_oldest_number = order.oldest->number;
     need(*oldest, true, false);
-    need_objects(*order.newest);
+    need(*order.newest, false, false);  // a rebuilt manifest may name older segments
     const Window window = move_window(before, order.cuts, x_oldest_number);
     CO_TRY(co_await x_backup.condemn(window));
     CO_TRY(co_await read_pins(order.cuts));

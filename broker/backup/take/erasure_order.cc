@@ -25,9 +25,10 @@ Job<kafka::RunBackupCommandResponse> erase_on_order(ControlContext& context,
                            "another cluster with the same id may need what would be erased; first "
                            "end the conflict that millrace backup status shows");
         }
-        if (const Status alone = context.broker.tier.may_remove();
-            !alone && alone.error().code == Errc::already_exists) {
-            co_return fail(Errc::invalid_argument, alone.error().message);
+        if (const Status alone = context.broker.tier.may_remove(); !alone) {
+            co_return fail(
+                alone.error().code == Errc::conflict ? Errc::busy : Errc::invalid_argument,
+                alone.error().message);
         }
     }
     archive::OwnCluster own{services.cluster_id, context.wants_cuts(),

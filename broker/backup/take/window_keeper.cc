@@ -43,26 +43,43 @@ bool WindowKeeper::may_need_topic(const kafka::Uuid& id, const archive::Cut* sta
 void WindowKeeper::note_window(kafka::CutHeader& header) {
     const std::int64_t window_ms = x_context.broker.settings().retention_ms;
     archive::note_window(header, x_chain.next_number(), window_ms, x_kept_from);
-    x_longest_window_ms = header.longest_window_ms;
+    const Instant now = x_context.broker.loop().now();
+    if (std::exchange(x_longest_window_ms, header.longest_window_ms) < 0 &&
+        header.condemned_until_ms >= 0) {
+        x_pending = Pending{
+            header.condemned_until_ms,
+            now - 1ms * std::clamp<std::int64_t>(header.condemned_for_ms, 0, to_millis(delay()))};
+        (void)x_condemnation.renew(x_pending->start_ms, x_pending->since, delay());
+    }
+    header.condemned_until_ms = x_pending ? x_pending->start_ms : -1;
+    header.condemned_for_ms = x_pending ? to_millis(now - x_pending->since) : 0;
     if (std::exchange(x_noted_window_ms, window_ms) != window_ms &&
         window_ms < x_longest_window_ms) {
         x_context.services.events.emit(
             {kCutsCondemned, events::of_cluster("backup"), "its window is shorter",
              fmt::format("older cuts are deleted in {} s, unless the setting is raised again",
-                         to_millis(archive::deletion_delay(x_longest_window_ms)) / 1000),
+                         to_millis(delay()) / 1000),
              fmt::format("of millrace.backup.retention.ms={}", window_ms)});
     }
+}
+
+Duration WindowKeeper::delay() const {
+    return archive::deletion_delay(
+        std::max(x_longest_window_ms, x_context.broker.settings().retention_ms));
 }
 
 // A hold, a clock in doubt and a longer window each withdraw what was condemned.
 std::optional<std::int64_t> WindowKeeper::due_window_start() {
     runtime::Loop& loop = x_context.broker.loop();
-    const std::int64_t window_ms = x_context.broker.settings().retention_ms;
     const auto now = loop.expiry_now();
-    const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
-    return x_condemnation.renew(is_held ? std::nullopt : std::optional(now->millis - window_ms),
-                                loop.now(),
-                                archive::deletion_delay(std::max(x_longest_window_ms, window_ms)));
+    if (!now || x_context.services.config.values().cleaner.is_held) {
+        x_pending.reset();
+        return x_condemnation.renew(std::nullopt, loop.now(), delay());
+    }
+    const std::int64_t start = now->millis - x_context.broker.settings().retention_ms;
+    x_pending = x_pending.value_or(Pending{start, loop.now()});
+    x_pending->start_ms = std::min(x_pending->start_ms, start);
+    return x_condemnation.renew(start, loop.now(), delay());
 }
 
 Job<> WindowKeeper::keep_collecting() {
@@ -103,9 +120,16 @@ Job<> WindowKeeper::collect() {
     }
     order.blanks = !x_blanked_at ||
                    to_millis(now - *x_blanked_at) >= x_longest_window_ms / kCollectionsPerWindow;
-    order.keeps_tiered = !x_context.broker.tier.may_remove();
+    const Status alone = x_context.broker.tier.may_remove();
+    order.keeps_tiered = !alone;
+    if (!alone && alone.error().code == Errc::already_exists) {
+        order.oldest.reset();  // tiered storage has found a copy of this cluster, and reports that
+    }
     archive::Collection result =
         CO_TRY(with_context(kFailure, co_await archive::collect(x_backup, order, x_blanked)));
+    if (x_pending && now - x_pending->since >= delay()) {
+        x_pending.reset();
+    }
     if (result.oldest_kept) {
         x_blanked_at = order.blanks ? now : x_blanked_at;
         x_kept_from = result.oldest_kept->number;

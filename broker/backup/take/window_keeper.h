@@ -22,8 +22,16 @@ class WindowKeeper {
     void note_window(kafka::CutHeader& header);
 
  private:
+    // The oldest start of the window that has not been collected yet. The cuts record it, so that
+    // frequent changes of the controller do not postpone the deletion for ever.
+    struct Pending {
+        std::int64_t start_ms = 0;
+        Instant since;
+    };
+
     Job<> keep_collecting();
     std::optional<std::int64_t> due_window_start();
+    Duration delay() const;
     Job<> collect();
     void report(const archive::Collection& result) const;
     Status check_not_purged(const std::set<kafka::Uuid>& purged) const;
@@ -34,6 +42,7 @@ class WindowKeeper {
     archive::Backup x_backup;
     CutChain& x_chain;
     Condemnation x_condemnation;
+    std::optional<Pending> x_pending;
     archive::Blanked x_blanked;
     std::optional<Instant> x_blanked_at;
     std::int64_t x_longest_window_ms = -1;  // -1 before the first header

@@ -89,6 +89,20 @@ def offline_partition(rig):
     rig.checks.equal("the last whole cut has been spared", [target.values(place) for place in (online, offline)], [["before"]] * 2)
 
 
+def restless_controller(rig):
+    """No controller lasts for the delay of five seconds."""
+    def restart_soon():
+        holds_within(lambda: site.write(ticks, "tick") < 0, 3.5, 0.3)
+        site.restart()
+        return not holding(store, PRIVATE)
+
+    store, site, _ = start(rig, "millrace.backup.retention.ms=20000")
+    ticks = site.create("ticks")
+    site.write(site.create("deleted"), PRIVATE)
+    site.delete("deleted")
+    rig.checks.check("the delay goes on under the next controller", holding(store, PRIVATE) and holds_within(restart_soon, 120))
+
+
 def deleted_topic_behind_a_full_cut(rig):
     store, site, backups = start(rig)
     site.write(site.create("deleted"), PRIVATE)
@@ -206,7 +220,7 @@ def own_backup(rig):
     rig.checks.equal("the tiered records have stayed, and a new backup is whole", backups.run("verify")["faults"], [])
 
 
-PARTS = [compacted_value, deleted_records, offline_partition, mistyped_window, clock_ahead, purge_of_a_reused_name,
+PARTS = [compacted_value, deleted_records, offline_partition, restless_controller, mistyped_window, clock_ahead, purge_of_a_reused_name,
          purge_across_a_new_beginning, running_cluster, lost_cluster, own_backup]
 
 if __name__ == "__main__":
