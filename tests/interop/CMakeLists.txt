@@ -289,6 +289,7 @@ millrace_interop_test(tier_power 900 SUITE proof:power ${BIN} $<TARGET_FILE:rdka
 millrace_interop_test(backup_basics 120 QUICK ${BIN})
 millrace_interop_test(backup_faults 900 LONG ${BIN})
 millrace_interop_test(backup_evidence 600 LONG ${BIN})
+millrace_interop_test(restore_plans 300 LONG ${BIN})
 millrace_interop_test(backup_aftermath 300 LONG ${BIN})
 millrace_interop_test(backup_erasure 600 LONG ${BIN})
 millrace_interop_test(backup_aged 1200 FOREIGN LONG ${BIN})
