@@ -201,7 +201,11 @@ Job<Shared<bucket::Manifest>> Ledger::find_manifest() {
     context.stamp_number = std::max(context.stamp_number, stamp->number);
     const auto found = co_await context.cache.manifest(x_catalog.prefix(), *stamp);
     if (is_lost(found)) {
-        co_return co_await rebuild_manifest(found.error());
+        bucket::Manifest rebuilt = *CO_TRY(co_await rebuild_manifest(found.error()));
+        if (const auto own = co_await x_catalog.manifest(); !is_lost(own)) {
+            rebuilt.set_aside = CO_TRY(own)->set_aside;
+        }
+        co_return std::make_shared<const bucket::Manifest>(std::move(rebuilt));
     }
     x_catalog.note_origins(*CO_TRY(found));
     if (head.has_manifest && *stamp != head.committed) {

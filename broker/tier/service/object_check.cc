@@ -225,11 +225,12 @@ Job<SecuredRange> secure_objects(Catalog& catalog, const bucket::Lineage& lineag
         if (*found == Likeness::lost || *found == Likeness::different) {
             std::string why = fmt::format(
                 "the object {} {}, so this replica keeps its records from offset {} on. Restore "
-                "the object, make this replica the leader, or delete the records below {}",
+                "the object, elect this replica if it is in sync, or delete the records below {}",
                 catalog.place_of(segment).key(),
                 *found == Likeness::lost ? "is missing or altered" : "has other records",
                 range.first, segment.end_offset);
-            co_return SecuredRange{range.first, *found, fail(Errc::not_found, std::move(why))};
+            co_return SecuredRange{range.first, *found, fail(Errc::not_found, std::move(why)),
+                                   segment.end_offset};
         }
         range.first = segment.end_offset;
     }

@@ -30,6 +30,7 @@ struct SecuredRange {
     std::int64_t end = 0;                // the bucket has the records of the range below it
     Likeness obstacle = Likeness::same;  // what the object at that offset is
     Status problem = {};                 // the same in words, or an error of the store
+    std::int64_t obstacle_end = 0;       // of an object that is lost or different
 };
 // Compares the objects in order, and uploads a lost one again if the disk has all of its records.
 Job<SecuredRange> secure_objects(Catalog& catalog, const bucket::Lineage& lineage,

@@ -102,11 +102,16 @@ Job<> ReplicaDuties::repair_objects() {
     }
     x_next_repair = context.now() + kIntervalsBetweenRepairs * context.settings.task_interval;
     CO_TRY(co_await x_catalog.read_head());
-    const CheckedRange range =
-        std::exchange(x_is_doubted, false)
-            ? CheckedRange{0, log::kNoLimit, Depth::all}
-            : CheckedRange{head->lost_start, head->lost_end, Depth::last_block};
-    co_return CO_TRY(co_await secure(range)).problem;
+    CheckedRange range = std::exchange(x_is_doubted, false)
+                             ? CheckedRange{0, log::kNoLimit, Depth::all}
+                             : CheckedRange{head->lost_start, head->lost_end, Depth::last_block};
+    for (;;) {
+        const SecuredRange secured = CO_TRY(co_await secure(range));
+        if (secured.obstacle_end == 0 || x_catalog.findings().unusable_from) {
+            co_return secured.problem;
+        }
+        range.first = secured.obstacle_end;
+    }
 }
 
 // The leader may not have made the manifest fit its log yet. The next fetch then finds the

@@ -67,12 +67,36 @@ Job<bucket::Lineage> read_label(Catalog& catalog, bucket::ObjectName name, std::
     co_return fail(Errc::malformed, key + " has no label");
 }
 
+using SegmentSizes =
+    std::map<std::pair<std::int64_t, bucket::Stamp>, std::uint64_t, std::greater<>>;
+
+// The first offset between two others at which a later object that fits the log begins, or `end`.
+// The earlier object was cut there, and its epochs do not always show that.
+Job<std::int64_t> find_cut(Catalog& catalog, const SegmentSizes& sizes, bucket::Stamp earlier,
+                           std::int64_t first, std::int64_t end) {
+    for (auto at = sizes.lower_bound({end, {}}); at != sizes.end() && at->first.first > first;
+         ++at) {
+        const auto [base_offset, stamp] = at->first;
+        if (stamp < earlier) {
+            continue;
+        }
+        const auto one = co_await read_label(
+            catalog, {bucket::ObjectKind::segment, stamp, base_offset}, at->second);
+        const log::PartitionLog& log = *CO_TRY(catalog.log());
+        if (!is_lost(one) &&
+            bucket::agreed_end(CO_TRY(one), log.epochs(), log.log_end_offset()) > base_offset) {
+            end = base_offset;
+        }
+    }
+    co_return end;
+}
+
 }  // namespace
 
 // Of the objects that begin at an offset, the latest one that fits the log counts. The others are
 // left over from failed uploads or unclean elections.
 Job<std::optional<bucket::Lineage>> rebuild_lineage(Catalog& catalog, std::int64_t start) {
-    std::map<std::pair<std::int64_t, bucket::Stamp>, std::uint64_t, std::greater<>> sizes;
+    SegmentSizes sizes;
     const auto visit = [&](const bucket::ObjectName& name, std::uint64_t size) {
         sizes[{name.base_offset, name.stamp}] = size;
     };
@@ -103,6 +127,7 @@ Job<std::optional<bucket::Lineage>> rebuild_lineage(Catalog& catalog, std::int64
             ++at;
             continue;
         }
+        agreed = CO_TRY(co_await find_cut(catalog, sizes, stamp, lineage.end(), agreed));
         bucket::cut_back(*one, agreed, {});
         bucket::append_segment(lineage, one->recent.front(), one->epochs);
         at = sizes.lower_bound({lineage.end(), kLastStamp});

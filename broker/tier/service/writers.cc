@@ -241,7 +241,12 @@ Job<> Writers::call(const bucket::RollNews& news) {
 }
 
 Job<> Writers::answer(const bucket::RollNews& news, const bucket::MarkNames& listed) {
+    if (const std::string name = x_answered + std::string(bucket::kAnswerSuffix);
+        is_copy_running() && listed.contains(x_answered) && !listed.contains(name)) {
+        CO_TRY(co_await x_store.put(key_of(name), {}));
+    }
     for (const std::string& call : news.unknown_calls) {
+        x_answered = call;
         x_copy_seen_at = now();
         if (const std::string name = call + std::string(bucket::kAnswerSuffix);
             !listed.contains(name)) {

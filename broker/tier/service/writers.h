@@ -69,7 +69,8 @@ class Writers {
     FollowBucket x_follow;
     bucket::Roll x_roll;
     Call x_call;
-    Status x_problem;  // of the last round
+    std::string x_answered;  // the last call of a copy
+    Status x_problem;        // of the last round
     bool x_has_looked = false;
     bool x_is_behind = false;
     bool x_is_alone = false;  // nobody has answered its call, or it has seen tiering begin
