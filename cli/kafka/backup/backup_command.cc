@@ -26,6 +26,7 @@ namespace {
 
 constexpr Duration kLookPause = 100ms;
 constexpr Duration kLookTime = 3s;
+constexpr Duration kFirstCheckTime = 5s;
 constexpr Duration kProgressPause = 2s;
 constexpr Duration kDoubtTime = 30s;
 constexpr Duration kSilenceMax = 120s;
@@ -225,11 +226,22 @@ class ClusterBackup {
         return {};
     }
 
+    // A new controller needs a moment for its first check.
+    Result<BackupView> describe_checked() {
+        for (const Instant end = x_runner.loop().now() + kFirstCheckTime;;) {
+            BackupView backup = TRY(describe_backup(x_session, EventRunner::kForever));
+            if (!awaits_check(backup) || x_runner.loop().now() >= end) {
+                return backup;
+            }
+            x_runner.run_until([] { return false; }, kLookPause);
+        }
+    }
+
     Status status() {
         FreshCutWait fresh;
         const BackupView backup =
             TRY(x_task.waits ? wait([&fresh](const BackupView& view) { return fresh.look(view); })
-                             : describe_backup(x_session, EventRunner::kForever));
+                             : describe_checked());
         const std::int64_t now = x_runner.loop().wall_now().millis;
         // An idle cluster writes no cuts, so only this tells another cluster that the time is covered.
         if (backup.knows_plans && backup.problem.empty() &&

@@ -39,10 +39,17 @@ std::string passing_failure(const BackupView& backup) {
     if (backup.missed_count > 0) {
         return fmt::format("the last cut has missed {}", counted(backup.missed_count, "partition"));
     }
-    return backup.whole_at_ms < 0 ? "there is no whole cut yet" : "";
+    if (backup.whole_at_ms < 0) {
+        return "there is no whole cut yet";
+    }
+    return awaits_check(backup) ? "this controller has not verified it yet" : "";
 }
 
 }  // namespace
+
+bool awaits_check(const BackupView& backup) {
+    return backup.check_period_ms > 0 && backup.verified_at_ms < 0 && backup.problem.empty();
+}
 
 std::int64_t backup_age_ms(const BackupView& backup, std::int64_t now_ms) {
     return backup.whole_at_ms < 0 ? -1 : std::max<std::int64_t>(now_ms - backup.whole_at_ms, 0);
@@ -97,9 +104,7 @@ BackupVerdict FreshCutWait::look(const BackupView& backup) {
         ++x_values_seen;
         x_whole_at_ms = backup.whole_at_ms;
     }
-    const bool awaits_check =
-        backup.check_period_ms > 0 && backup.verified_at_ms < 0 && !backup.is_unrestorable;
-    if (x_values_seen >= kValuesNeeded && !awaits_check) {
+    if (x_values_seen >= kValuesNeeded && !awaits_check(backup)) {
         return {};
     }
     const std::string why = passing_failure(backup);

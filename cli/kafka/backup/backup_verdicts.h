@@ -13,6 +13,8 @@ using RestoreView = BackupView::Restore;
 
 // -1 without a whole cut. The controller's clock may be ahead of this one.
 std::int64_t backup_age_ms(const BackupView& backup, std::int64_t now_ms);
+// Whether the controller checks its backup, and has no result yet.
+bool awaits_check(const BackupView& backup);
 // Why the backup does not work; empty if it does.
 std::string backup_failure(const BackupView& backup, std::int64_t now_ms);
 

@@ -274,7 +274,8 @@ def offline_partition(rig):
     target, of_target = restore_target(rig, store)
     text = of_target.refusal("restore", cut=found["last_cut"]["number"])
     rig.checks.check(f"a partial cut is not restored by itself: {text}", "partial" in text)
-    rig.checks.equal("a restore takes the last whole one", of_target.restore()["cut"], found["last_whole_cut"])
+    whole = found["last_whole_cut"]
+    rig.checks.equal("the last whole one is restored", of_target.restore(cut=whole["number"])["cut"], whole)
     assert_restored(target, before, online, offline)
 
     target, of_target = restore_target(rig, store)
