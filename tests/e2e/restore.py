@@ -1,4 +1,7 @@
-"""Deletes a namespace with its volumes, and restores its cluster from MinIO into another one, which has fewer brokers."""
+"""Deletes a namespace with its volumes, and restores its cluster from MinIO into another one, which has fewer brokers.
+
+There it is stopped, deleted with its claims and restored under the same name, while its ensemble stays.
+"""
 import contextlib
 import datetime
 import pathlib
@@ -12,7 +15,7 @@ from harness.clients.aged_clients import TransactionalProducer
 from harness.clients.aged_router import Router
 from harness.scenarios.aged_ledger import Ledger
 from harness.waiting import eventually
-from namespace import Namespace, is_settled, resource
+from namespace import TOOLBOX, Namespace, is_settled, resource
 from testbed import PATIENCE
 from tiered import HostMinio
 
@@ -73,7 +76,7 @@ class Restore:
 
     def steps(self):
         return [("apply", self.apply), ("clients", self.use), ("namespace-deleted", self.destroy), ("restore", self.restore),
-                ("confirm", self.confirm), ("delete", self.delete)]
+                ("confirm", self.confirm), ("same-name", self.restore_under_same_name), ("delete", self.delete)]
 
     def create(self, space, brokers, **more):
         store, owner = self.store, {"name": CLUSTER}
@@ -169,6 +172,38 @@ class Restore:
         space.wait_settled()
         space.kubectl("wait", "kcl", CLUSTER, "--for=condition=BackedUp", f"--timeout={PATIENCE}s")
         assert space.processes() == before
+
+    def restore_under_same_name(self):
+        """With an interval of an hour, only the stop can bring the last transaction into the backup."""
+        space = self.found
+        spec = space.get("kcl", CLUSTER)["spec"]
+        space.patch("kcl", CLUSTER, {"spec": {"backup": {"intervalSeconds": 3600}}})
+        space.wait_settled()
+        transact(space, "last", commits=True)
+        assert self.read_ledger(space) == 3 * RECORDS
+        before, ends = status_of(space), ends_of(space, TOPIC)
+        space.patch("cens", "zoo", {"spec": {"keepRunning": True}})
+        space.patch("kcl", CLUSTER, {"spec": {"stopped": True}})
+        space.kubectl("wait", "kcl", CLUSTER, "--for=condition=Stopped", f"--timeout={PATIENCE}s")
+        assert "has all records" in status_of(space)["backup"]["seal"]["outcome"], status_of(space)["backup"]
+        space.kubectl("delete", "kcl", CLUSTER, f"--timeout={PATIENCE}s")
+        space.kubectl("delete", "bpl", "main", f"--timeout={PATIENCE}s")
+        space.kubectl("delete", "pvc", "--selector=millrace.dev/role=broker", f"--timeout={PATIENCE}s")
+        wait(lambda: all(owner["kind"] not in ("KafkaCluster", "BrokerPool")
+                         for kind in ("cnode", "configmaps", "services", "secrets", "poddisruptionbudgets", "networkpolicies")
+                         for thing in space.items(kind) for owner in thing["metadata"].get("ownerReferences", [])),
+             "Kubernetes has deleted what they owned")
+        space.apply(resource("KafkaCluster", CLUSTER, **spec, restoreFrom={"clusterId": before["clusterId"]}),
+                    resource("BrokerPool", "main", clusterRef={"name": CLUSTER}, replicas=2))
+        space.wait_settled()
+        status = status_of(space)
+        assert status["restore"]["phase"] == "Unconfirmed", status["restore"]
+        assert status["clusterId"] != before["clusterId"] and status["chroot"] != before["chroot"], status
+        # The DNS may still have the address of the former Service.
+        wait(lambda: space.kubectl("exec", TOOLBOX, "--", "timeout", 5, "kafka-topics.sh", "--bootstrap-server", space.bootstrap(CLUSTER),
+                                   "--list", check=False).returncode == 0, "the cluster answers under its name")
+        assert ends_of(space, TOPIC) == ends and identity_of(space) == self.identity
+        assert self.read_ledger(space) == 3 * RECORDS
 
     def delete(self):
         self.found.empty()

@@ -85,7 +85,8 @@ class Backup:
     def switch_on(self):
         self.type_next_block()
         self.wait_at_rest()
-        assert self.status()["backup"].keys() == {"lastCut", "lastCutTime", "completeUntil", "checkedAt"}, self.status()
+        assert self.status()["backup"].keys() == {"lastCut", "lastCutTime", "completeUntil", "checkedAt", "restorableFrom",
+                                                  "restorableUntil", "verifiedAt", "keyFingerprint"}, self.status()
         assert self.status()["clusterId"] in self.shell.shown()
         shown = self.cluster.kubectl("get", "configmaps,pods,events,kcl", "-o", "yaml").stdout
         assert (self.folder / "backup.key").read_text().strip() not in shown
@@ -119,6 +120,7 @@ class Backup:
         before = self.pods("default")
         self.cluster.patch("kcl", "demo", {"spec": {"restoreFrom": {"clusterId": self.status(space="drill")["clusterId"]}}})
         wait(lambda: "RestoreIgnored" in self.cluster.events("demo"), "the field is ignored")
+        self.cluster.wait_reason("kcl", "demo", "RestoreIgnored", "Stalled")
         self.cluster.patch("kcl", "demo", {"spec": {"bucket": {"url": "s3://other"}}})
         assert "the backup is in" in self.cluster.wait_reason("kcl", "demo", "BucketInUse", "BucketRefused")["message"]
         self.cluster.patch("kcl", "demo", {"spec": {"bucket": self.bucket, "backup": {"key": {"secretName": "gone"}}}})
