@@ -6,6 +6,7 @@
 
 The constructor installs the server, and exits with status 77 (skipped) if it cannot be had.
 """
+import base64
 import datetime
 import http.server
 import os
@@ -88,7 +89,7 @@ class ObjectStore:
                 raise RuntimeError(f"{self.program} has exited: {(self.folder / 'server.log').read_text()[-2000:]}")
             action()
             return True
-        errors = botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, subprocess.CalledProcessError
+        errors = botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, subprocess.CalledProcessError, ConnectionError
         eventually(succeeds, 60, 0.1, what=f"{self.program} answers", ignore=errors)
 
     def start(self):
@@ -155,8 +156,9 @@ class Minio(ObjectStore):
 
     program = "minio"
 
-    def __init__(self, folder, authority=None, is_idle=False):
+    def __init__(self, folder, authority=None, is_idle=False, kms_key=None):
         super().__init__(folder)
+        self.kms = {"MINIO_KMS_SECRET_KEY": f"{kms_key}:{base64.b64encode(secrets.token_bytes(32)).decode()}"} if kms_key else {}
         self.launcher = ["chrt", "--idle", "0"] if is_idle else []
         (self.folder / "certs").mkdir()
         if authority:
@@ -169,7 +171,7 @@ class Minio(ObjectStore):
     def command(self):
         return (["server", "--quiet", "--address", f"127.0.0.1:{self.port}", "--certs-dir", self.folder / "certs", self.folder / "data"],
                 {"MINIO_ROOT_USER": self.access_key_id, "MINIO_ROOT_PASSWORD": self.secret_access_key, "MINIO_SITE_REGION": self.region,
-                 "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off"})
+                 "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off", **self.kms})
 
     def make_bucket(self):
         self.wait_for(lambda: self.s3.create_bucket(Bucket=self.bucket))
@@ -223,7 +225,7 @@ class LocalServer:
     """Serves answer(request) on loopback. The request is a handler of http.server with a `body`. The answer is a status, a dictionary
     of headers, and bytes."""
 
-    def __init__(self):
+    def __init__(self, host="127.0.0.1", port=0):
         owner = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -244,8 +246,8 @@ class LocalServer:
             def log_message(self, *_):
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.endpoint = f"http://127.0.0.1:{self.server.server_port}"
+        self.server = http.server.ThreadingHTTPServer((host, port), Handler)
+        self.endpoint = f"http://{host}:{self.server.server_port}"
 
     def answer(self, request):
         raise NotImplementedError

@@ -3,6 +3,7 @@ import base64
 import hashlib
 import pathlib
 import re
+import subprocess
 import sys
 import tempfile
 import urllib.parse
@@ -12,8 +13,11 @@ import botocore.auth
 import botocore.awsrequest
 import botocore.credentials
 import botocore.utils
+from harness.cli_runs import BIN
 from harness.clients.bucket_runs import check_bucket
+from harness.faults.host_names import HostNames
 from harness.kafka_servers import Checks
+from harness.servers.cloud_mocks import ConnectProxy, MockIdentity
 from harness.servers.object_stores import LocalServer
 
 SECRET = "s3cr+t/key="
@@ -33,8 +37,8 @@ def document(root, content=""):
 class SignedBucket(LocalServer):
     """Like SeaweedFS, it checks Content-MD5 and ignores a CRC-32C. It has no bulk delete."""
 
-    def __init__(self):
-        super().__init__()
+    def __init__(self, *address):
+        super().__init__(*address)
         self.objects = {}
         self.uploads = {}
         self.denied = None  # a method
@@ -113,13 +117,78 @@ class SignedBucket(LocalServer):
         return document("CompleteMultipartUploadResult")
 
 
+class GoogleBucket(SignedBucket):
+    """It wants a bearer token, no header of Amazon's, and a KMS key for each new object. It announces a rule that expires objects."""
+
+    @staticmethod
+    def is_signed(request, path, query):
+        is_new = (request.command, list(query)) in [("PUT", []), ("POST", ["uploads"])]
+        return (request.headers["Authorization"] == "Bearer t0ken" and "x-amz-" not in str(request.headers) and
+                b"&#34;" not in request.body[:200] and
+                request.headers["x-goog-encryption-kms-key-name"] == ("projects/k" if is_new else None))
+
+    def answer(self, request):
+        status, headers, body = super().answer(request)
+        rule = {"x-goog-expiration": "Fri, 21 Dec 2040 00:00:00 GMT"} if "/expiring/" in request.path else {}
+        return status, headers | rule | {"x-goog-encryption-kms-key-name": "projects/k"}, body
+
+
+class Gateway(SignedBucket):
+    """Of the gateways that share a list, the one that is asked first stays sick."""
+
+    def __init__(self, asked, *address):
+        super().__init__(*address)
+        self.asked = asked
+
+    def answer(self, request):
+        self.asked.append(self)
+        return error(503, "ServiceUnavailable") if self.asked[0] is self else super().answer(request)
+
+
+def with_gateways(checks, folder):
+    names, asked = HostNames(folder), []
+    if not names.is_possible():
+        return
+    names.hosts.write_text("127.0.0.2 store.test\n127.0.0.3 store.test\n")
+    with Gateway(asked, "127.0.0.2") as first, Gateway(asked, "127.0.0.3", port := first.server.server_port):
+        done = subprocess.run([*names.prefix, "env", "RESOLV_MULTI=on", BIN / "millrace", "bucket", "check", "--url=s3://tier",
+                               "--region=eu-test-1",
+                               f"--endpoint=http://store.test:{port}", "--access-key-id=id", f"--secret-access-key={SECRET}"],
+                              capture_output=True, text=True, check=False)
+    checks.check("a retry goes to the name's next address", done.returncode == 0 and asked.count(asked[0]) == 1, done.stdout + done.stderr)
+
+
+def with_identities(checks, server, folder, static):
+    port = server.server.server_port
+    with (MockIdentity(("id", SECRET, "session"), "t0ken") as identity, GoogleBucket() as google,
+          ConnectProxy(port, login="user:pa:ss") as proxy):
+        check_bucket(checks, "an instance's role", static | identity.settings("instance", folder), 0)
+        settings = static | identity.settings("google", folder)
+        settings |= {"endpoint": google.endpoint, "checksum": None, "kms.key.id": "projects/k"}
+        check_bucket(checks, "Google's bearer token and KMS key", settings, 0, "rejects a wrong md5", "unknown rules")
+        check_bucket(checks, "a rule that is only announced", settings | {"url": "s3://tier/expiring"}, 1, "FAILED  rules", "21 Dec 2040")
+
+        settings = static | identity.settings("container", folder) | {"proxy": proxy.endpoint}
+        check_bucket(checks, "a proxy that wants a password", settings, 1, "HTTP 407", "millrace.bucket.proxy")
+        settings["proxy.credentials.file"] = folder / "login"
+        check_bucket(checks, "a missing file for it", settings, 1, "check millrace.bucket.proxy.credentials.file")
+        (folder / "login").write_text(f"{proxy.login}\r\n", encoding="utf-8-sig")
+        check_bucket(checks, "a container's credentials, and a proxy", settings, 0)
+        checks.equal("only the store is reached through the proxy", proxy.targets, {f"127.0.0.1:{port}"})
+        check_bucket(checks, "a proxy that forbids the store", settings | {"endpoint": google.endpoint}, 1, "it refuses (HTTP 403)")
+        identity.proof = "newer"
+        check_bucket(checks, "a container's token that is refused", settings, 1, "Unknown: [hidden]", "credentials.token.file")
+
+
 def with_server(checks, server, folder):
     settings = {"url": "s3://tier/p", "endpoint": server.endpoint, "region": "eu-test-1", "checksum": "md5",
                 "access.key.id": "id", "secret.access.key": SECRET + "\n", "session.token": "a  token/+="}
     for prefix in PREFIXES:
         check_bucket(checks, f"botocore signs the same below '{prefix}'", settings | {"url": f"s3://tier/{prefix}"}, 0, "is ready")
     check_bucket(checks, "botocore refuses another secret", settings | {"secret.access.key": "0ther"}, 1, "the secret access key is wrong")
-    check_bucket(checks, "a checksum that is ignored fails", settings | {"checksum": None}, 1, "set millrace.bucket.checksum=md5")
+    check_bucket(checks, "a checksum that is ignored is replaced", settings | {"checksum": None}, 0, "rejects a wrong md5")
+    check_bucket(checks, "a KMS key that is ignored fails", settings | {"kms.key.id": "k"}, 1, "does not confirm that it has encrypted")
+    with_identities(checks, server, folder, settings)
     checks.equal("nothing is left", (server.objects, server.uploads), ({}, {}))
 
     (folder / "secrets").write_text(f"key={SECRET}\n")
@@ -135,7 +204,8 @@ def with_server(checks, server, folder):
     check_bucket(checks, "a variable without a value", rest, 1, "millrace.bucket.access.key.id has a variable")
 
     server.denied = "DELETE"
-    check_bucket(checks, "missing rights are named", settings, 1, "s3:AbortMultipartUpload", "s3:DeleteObject", "may be left in s3://tier/p/")
+    check_bucket(checks, "missing rights are named", settings, 1, "s3:AbortMultipartUpload", "s3:DeleteObject",
+                 "may be left in s3://tier/p/")
 
 
 def main():
@@ -150,6 +220,7 @@ def main():
         check_bucket(checks, "no store", {}, 1, "give --config or --url")
         check_bucket(checks, "no endpoint", {"url": "s3://tier"}, 1, "millrace.bucket.endpoint is not set")
         with_server(checks, server, folder)
+        with_gateways(checks, folder)
     return checks.exit_code()
 
 
