@@ -5,6 +5,7 @@
 #include "broker/log/files/file_writer.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/kafka/record_batch.h"
+#include "lib/kafka/topic_name.h"
 #include "lib/wire/crc32c.h"
 
 namespace millrace::broker::log {
@@ -177,7 +178,9 @@ std::optional<AppendResult> refuse_by_size(const LogParts& log, const BatchHeade
                              fmt::format("a batch of {} bytes is above max.message.bytes, {}",
                                          header.size, log.config().max_message_bytes));
     }
-    if (limited_bytes > static_cast<std::uint64_t>(log.config().segment_bytes)) {
+    // The snapshot of a queue cannot be split, and the queue would stop for ever without it.
+    if (limited_bytes > static_cast<std::uint64_t>(log.config().segment_bytes) &&
+        (is_client || log.partition().topic != kafka::kShareTopic)) {
         return refuse_append(log, ErrorCode::record_list_too_large,
                              fmt::format("an append of {} bytes is above segment.bytes, {}",
                                          header.size, log.config().segment_bytes));

@@ -322,6 +322,15 @@ TEST_CASE("A reset of a queue that its group coordinator cannot finish is not re
     REQUIRE(seen.events[0].what.contains("it is unknown whether"));
 }
 
+TEST_CASE("The state of a queue may be larger than a segment") {
+    Sharing broker;
+    log::LogConfig config = broker.state_log().log().config();
+    config.segment_bytes = 100;
+    broker.state_log().log().set_config(config);
+    REQUIRE(broker.alter(3) == ErrorCode::none);
+    REQUIRE(broker.offsets().starts_with("3+"));
+}
+
 TEST_CASE("Lowering share.version reports share groups, and then removes them") {
     Sharing broker;
     const auto survey = [&broker] { return broker.features.survey(kafka::Feature::share); };
