@@ -9,15 +9,6 @@
 
 namespace millrace::object_store {
 
-// The Date header of an answer. It does not depend on the wall clock of this machine.
-struct ClockReading {
-    WallTime time;
-    Instant at;              // when the answer arrived
-    Duration uncertainty{};  // the store's clock may be later by this much, and is not earlier
-
-    WallTime time_at(Instant now) const { return {time.millis + to_millis(now - at)}; }
-};
-
 // Each is empty, or a clause that names the rule, its effect and what to do.
 struct BucketRules {
     std::string expiry;      // the store deletes or archives objects by itself, which loses records
@@ -37,8 +28,6 @@ struct CallHealth {
 };
 
 struct Observations {
-    // Of the last answer, even if that was a refusal. A directory has no clock.
-    std::optional<ClockReading> clock;
     BucketRules rules;
     CallHealth reads;
     CallHealth writes;

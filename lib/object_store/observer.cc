@@ -66,7 +66,6 @@ void Observer::hear(const runtime::ReceivedResponse& answer, Instant sent) {
     const auto date = read_http_time(answer.header("date"));
     // An answer with an age comes from a cache, and has the date of the original.
     if (date && now - sent < kDatedAnswerTimeMax && answer.header("age").empty()) {
-        x_observed.clock = ClockReading{*date, now, now - sent + 1s};
         x_loop.clock_verdict().hear(ClockVerdict::Witness::store, *date, now);
     }
     for (const Announcement& sign : kAnnouncements) {

@@ -200,7 +200,7 @@ TEST_CASE("Aborting leaves an object that is complete", "[store]") {
     REQUIRE(must(rig->get(upload.key)) == "y");
 }
 
-TEST_CASE("A plain store shows its clock, the versions of its objects, and no rule", "[store]") {
+TEST_CASE("A plain store shows the versions of its objects, and no rule", "[store]") {
     const auto rig = every_store();
     const Status asked = rig->call<void>(&Store::ask_for_rules);
     REQUIRE(asked.has_value() != rig->store().name().starts_with("az://"));
@@ -209,7 +209,6 @@ TEST_CASE("A plain store shows its clock, the versions of its objects, and no ru
     must(rig->remove({"a"}));
     const Observations& seen = rig->store().observed();
     REQUIRE(seen.rules.all() == std::vector<std::string>());
-    REQUIRE(seen.clock.has_value() != rig->store().name().starts_with("file://"));
     REQUIRE((seen.reads.last_success && seen.writes.last_success && seen.removals.last_success));
 }
 

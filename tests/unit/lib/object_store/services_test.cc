@@ -121,10 +121,9 @@ TEST_CASE("The advice fits the refusal, and names the request") {
 TEST_CASE("The store's clock and health are known from its refusals too") {
     SimulatedRig rig;
     const Observations& seen = rig.store().observed();
-    REQUIRE(!seen.clock);
     rig.world.jump_clock("client", 86'400'000);
     must_fail(rig.put("a", "x"), Errc::invalid_argument, "ahead of the store's");
-    REQUIRE(std::abs(seen.clock.value().time.millis - rig.world.wall_millis("bucket")) < 2000);
+    REQUIRE(rig.loop().clock_doubt().contains("ahead of the store's"));
     rig.world.jump_clock("client", -86'400'000);
     must_fail(rig.get("a"), Errc::not_found, "");
     REQUIRE(seen.reads.last_success.has_value());

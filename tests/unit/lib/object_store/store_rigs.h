@@ -137,6 +137,7 @@ class SimulatedRig : public Rig {
         x_client->store = must(open_store(
             x_client->runtime, sim::source_of({{"millrace.bucket.url", "file:///tier"}})));
     }
+    runtime::Loop& loop() { return x_client->runtime.loop; }
     void close() { x_client->store.reset(); }
 
     void with_files(const std::function<void(runtime::FileSystem&)>& work) {
