@@ -158,7 +158,7 @@ def measure_reads(bed, topic):
     bed.start_millis([topic])
     bed.wait_for("the leader has read its manifest", lambda: any(b"/manifests/0" in line for line in requests))
     bed.settle()
-    if not any(b"list-type=" in line for line in requests):
+    if not any(b"list-type=" in line and b"topics" in line for line in requests):
         raise RuntimeError("the proxy has not seen the leader's listing, so it would miss those of clients too")
     requests.clear()
     began = time.monotonic()
@@ -169,8 +169,8 @@ def measure_reads(bed, topic):
     usage = meter.stop()
     expect("ListOffsets", list_offsets(bed.first.port, {topic: [0]}, 1)[0][0])
     return {FIRST_RECORDS: first * 1000, READ_RATE: read / usage.seconds / 1e6, "reads, CPU s/GB": usage.servers / read * 1e9,
-            LISTINGS: sum(b"list-type=" in line for line in requests), "requests for each GB": len(requests) / read * 1e9,
-            STOLEN: usage.stolen_percent}
+            LISTINGS: sum(b"list-type=" in line and b"topics" in line for line in requests),
+            "requests for each GB": len(requests) / read * 1e9, STOLEN: usage.stolen_percent}
 
 
 def uploads_and_reads(options):
