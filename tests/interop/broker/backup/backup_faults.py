@@ -23,7 +23,7 @@ from harness.servers.link_sites import Link
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
 from harness.servers.sites import EARLIEST, TOPIC
-from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, local_segments, remote_segments, wait
+from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, end_hold, local_segments, remote_segments, wait
 from harness.waiting import eventually, holds_within
 
 WINDOW_SECONDS = 2
@@ -307,25 +307,31 @@ def conflict(rig, settings, restarts=0):
         site.restart()
     write(site, place, "original", 4)
     if settings == TIERED:
-        site.await_remote(place)
+        clone.ledger.records[place] = site.ledger.records[place][:site.await_remote(place)]  # It goes on behind the bucket.
     backups.await_cut()
     site.stop()
+    before = store.objects()
 
-    objects, of_clone = store.objects(), Backups(clone.start().router)
+    def changes():
+        """Without the clone's call, and the manifests by which it takes what it lacks."""
+        return {key for key, _ in store.objects().items() ^ before.items()
+                if key in before or not ("/writers/" in key or "/manifests/" in key)}
+
+    of_clone = Backups(clone.start().router)
     problem = of_clone.wait(lambda found: found["has_conflict"] and found["problem"], "the clone finds the conflict")
     write(clone, place, "cloned", 6)
     write(clone, tiered, "cloned", 6)
     clone.trim(tiered, start := 20)
     clone.ledger.starts[tiered] = start
-    rig.checks.check(f"the clone serves clients, and neither writes nor deletes an object: {problem}",
-                     not holds_within(lambda: store.objects() != objects, QUIET_SECONDS + WINDOW_SECONDS, 0.2),
-                     set(store.objects()) ^ set(objects))
+    rig.checks.check(f"the clone serves clients, and neither uploads records nor deletes an object: {problem}",
+                     not holds_within(changes, QUIET_SECONDS + WINDOW_SECONDS, 0.2), changes())
     target, of_target = restore_target(rig, store)
     of_target.restore()
     assert_restored(target, site.ledger, place, tiered)
     rig.passed("the backup is that of the original")
 
     of_clone.run("resume")
+    end_hold(clone)
     of_clone.await_cut()
     for each in (place, tiered) if settings == TIERED else (tiered,):
         clone.await_remote(each)
@@ -343,7 +349,7 @@ def cloned_disks(rig):
 
 
 def cloned_tiered(rig):
-    """Both copies write the same offsets of a tiered topic, with the same leader epoch."""
+    """Both copies write to the same tiered topic."""
     conflict(rig, TIERED)
 
 
