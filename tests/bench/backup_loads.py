@@ -1,17 +1,23 @@
 """The rows about backups. Each function takes the options of run.py, and yields the figures of one pair after the other."""
 import concurrent.futures
 import contextlib
+import functools
 import re
 import shutil
 import statistics
+import subprocess
 import time
 
-from broker_cluster import SPREAD, WIDTH, temporary_folder
+from broker_cluster import SPREAD, TIED, WIDTH, temporary_folder
 from harness.clients.aged_router import Router
 from harness.faults.delaying_proxy import HttpDelayingProxy
+from harness.free_port import free_port
 from harness.servers.backup_site import EXPECTS_RESTORE, WITH_SECRET, Backups, now_millis
 from harness.servers.object_stores import Minio
-from kafka_load import SECONDS, metadata, produce, record_batch
+from harness.servers.tiered_site import Directory
+from harness.waiting import eventually
+from harness.zk_client import CREATE, GET, SET, Client, create, read, set_data
+from kafka_load import SECONDS, Connection, create_topics, metadata, produce, produce_frame, record_batch, serves
 from link_loads import high_watermarks
 from processes import STOLEN
 from tier_loads import DELAY_SECONDS, GIB, MESSAGES, MIB, STEADY_BYTES_PER_SECOND, Tiered
@@ -29,6 +35,10 @@ RESTORE_TO_FEWER = "restore, to a tenth of the partitions"
 RATE_TO_NONE = "rate with a backup, to none"
 SERVING_SECONDS = "from the order to the first records, s"
 IDLE_WRITES = "writes and deletions"
+COPIES = "bytes of the bucket, to those of the log"
+CUT_KILOBYTES = "mean of all cuts, kB"
+RESTORE_MEBIBYTES = "further memory to restore one topic, MiB"
+DEV_MEBIBYTES = "the most, MiB"
 
 
 def every(millis):
@@ -238,3 +248,96 @@ def idle(options):
             reads = sum(method in (b"GET", b"HEAD") for method in methods)
             yield {IDLE_WRITES: len(methods) - reads, "reads and listings": reads,
                    "brokers and coordinator, % of a core": 100 * usage.servers / usage.seconds, STOLEN: usage.stolen_percent}
+
+
+def on_directory(stack, options, interval_millis):
+    store = Directory(temporary_folder(stack))
+    return BackedUp(stack, options, 1, [*store.properties(), *every(interval_millis)]), store
+
+
+def slow_topic(options):
+    """1,080 cuts end just after the third merge, when the bucket has the most copies."""
+    while True:
+        with contextlib.ExitStack() as stack:
+            bed, store = on_directory(stack, options, 100)
+            topics = bed.create("slow", 1, [[0]])
+            for _ in range(200 if options.quick else 1080):
+                produce(bed.streams(topics, 1, 1, size=10_000))
+                bed.backups.await_cut()
+            copies = sum(store.objects().values()) / bed.segment_bytes(topics)
+        yield {COPIES: copies}
+
+
+def large_cuts(options):
+    """The broker restarts before the restore, so that it cannot reuse memory that it has freed."""
+    while True:
+        with contextlib.ExitStack() as stack:
+            bed, store = on_directory(stack, options, 2000)
+            topics = bed.wide("wide", 1000 if options.quick else 10_000)
+            streams, first = bed.streams(topics, 1, WIDTH, 1, size=130), bed.backups.await_cut()["number"]
+            while len(cuts := sorted(item for item in store.objects().items() if "/cuts/" in item[0])) < (12 if options.quick else 127):
+                produce(streams)
+                last = bed.backups.await_cut()["number"]
+            bed.stop(bed.first)
+            bed.first.settings.append("millrace.backup.enable=false")
+            bed.start_millis(topics)
+            bed.settle()
+            bed.take_peak_rss_mib()
+            before = bed.take_peak_rss_mib()
+            bed.backups.restore(topic=topics[0], new_name="again", cut=last)
+            growth = bed.take_peak_rss_mib() - before
+        yield {"largest cut of differences, kB": max(size for key, size in cuts if "-delta-" in key) / 1000,
+               "largest full cut, kB": max(size for key, size in cuts if "-full-" in key) / 1000,
+               CUT_KILOBYTES: statistics.mean(size for _, size in cuts[first:]) / 1000, RESTORE_MEBIBYTES: growth}
+
+
+@contextlib.contextmanager
+def running_dev(options, folder):
+    """Yields the ports of its broker and its coordinator."""
+    ports = {name: free_port() for name in ("--port", "--zookeeper-port", "--registry-port", "--console-port")}
+    settings = ("millrace.backup.interval.ms=100", "millrace.backup.retention.ms=3000")
+    command = [*TIED, options.bin / "millrace", "dev", "--dir", folder, *(f"{name}={port}" for name, port in ports.items()),
+               *(f"--override={line}" for line in settings)]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            if not any("Ready" in line for line in process.stdout):
+                raise RuntimeError("millrace dev does not start")
+            yield ports["--port"], ports["--zookeeper-port"]
+        finally:
+            process.terminate()
+            process.communicate(timeout=SECONDS)
+
+
+def repeat_head(port, count):
+    """Gives the coordinator the writes of so many cuts."""
+    with Client(port, SECONDS) as client:
+        client.open()
+        head = client.ask(GET, read("/millrace_backup/head"))[-1]
+        client.ask(CREATE, create("/head"))
+        for _ in range(count // 100):
+            for _ in range(100):
+                client.request(SET, set_data("/head", head))
+            if any(client.reply()[1] for _ in range(100)):
+                raise RuntimeError("the coordinator refuses a write")
+
+
+def dev_trickle(options):
+    """Each day is a short trickle, and the coordinator's writes of a whole day. A restart stands for the hourly purge."""
+    while True:
+        with contextlib.ExitStack() as stack:
+            folder, topic, sizes, figures = temporary_folder(stack), "trickle", [], {}
+            for day in range(4):
+                with running_dev(options, folder) as (port, coordinator_port):
+                    if day == 0:
+                        with Connection(port) as controller:
+                            create_topics(controller, [topic], [[0]])
+                    eventually(functools.partial(serves, port, {topic: [0]}), SECONDS)
+                    for _ in range(150):
+                        produce([(port, [produce_frame(topic, [0], record_batch(1, size=10))])])
+                        time.sleep(0.1)
+                    files = [*folder.glob("zookeeper-data/*/*.*")]
+                    sizes.append((sum(len(file.read_bytes().rstrip(b"\0")) for file in files) +
+                                  sum(Directory(folder / "bucket-data").objects().values())) / MIB)
+                    figures[f"after {day} days, MiB"] = sizes[-1]
+                    repeat_head(coordinator_port, 0 if day == 3 else 8640 if options.quick else 86_400)
+        yield {**figures, DEV_MEBIBYTES: max(sizes)}

@@ -39,10 +39,11 @@ LARGE_BATCHES = "slow disk, batches of 128 KiB"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
 LINK_CATCHING_UP, LINK_LAG, LINK_PROMOTION, LINK_IDLE = (f"link, {name}" for name in ("catching up", "20 MB/s", "promotion", "idle"))
-TIER_ROWS = tuple(f"tier, {name}" for name in ("uploads and reads", "producing", "new replica", "many segments"))
-TIER_READS, TIER_PRODUCING, TIER_REPLICA, TIER_SEGMENTS = TIER_ROWS
+TIER_ROWS = tuple(f"tier, {name}" for name in ("uploads and reads", "producing", "new replica", "many segments", "many partitions"))
+TIER_READS, TIER_PRODUCING, TIER_REPLICA, TIER_SEGMENTS, TIER_PARTITIONS = TIER_ROWS
 BACKUP_LOSS, BACKUP_PARTITIONS, BACKUP_RATE, BACKUP_TIERED, BACKUP_IDLE = (
     f"backup, {name}" for name in ("lost records", "many partitions", "full rate", "tiered topics", "idle"))
+BACKUP_SLOW, BACKUP_LARGE, BACKUP_DEV = (f"backup, {name}" for name in ("slow topic", "large cuts", "millrace dev"))
 REGISTRY = "registry, 100,000 schemas"
 
 JAVA = "Java"  # the other system of a row with only two
@@ -164,6 +165,7 @@ def tier_verdicts(results):
     yield alone(results, "its first records, ms", TIER_READS, tier_loads.FIRST_RECORDS, AT_MOST, 500)
     listings = results.values(TIER_READS, OURS.name, tier_loads.LISTINGS)
     yield Verdict("listings of the bucket for clients", max(listings, default=None), AT_MOST, 0)
+    yield alone(results, "100 remote partitions: bytes drawn, to those consumed", TIER_PARTITIONS, tier_loads.DRAWN_TO_READ, AT_MOST, 1.3)
     yield alone(results, "uploads: CPU seconds per GiB", TIER_READS, tier_loads.UPLOAD_CPU, AT_MOST, 2)
     yield alone(results, "produce p99 beside uploads, to none", TIER_PRODUCING, tier_loads.P99_BESIDE_UPLOADS, AT_MOST, 1.1)
     yield alone(results, "produce p99 while the store is down, to none", TIER_PRODUCING, tier_loads.P99_WITHOUT_STORE, AT_MOST, 1.05)
@@ -183,6 +185,10 @@ def backup_verdicts(results):
     yield alone(results, "top rate of three brokers with a backup, to none", BACKUP_RATE, backup_loads.RATE_TO_NONE, AT_LEAST, 0.85)
     yield alone(results, "10 GiB in tiered topics are served after, s", BACKUP_TIERED, backup_loads.SERVING_SECONDS, AT_MOST, 60)
     yield alone(results, "an idle cluster: writes to the bucket in 50 intervals", BACKUP_IDLE, backup_loads.IDLE_WRITES, AT_MOST, 0)
+    yield alone(results, "copies of a slow topic in the bucket", BACKUP_SLOW, backup_loads.COPIES, AT_MOST, 2.2)
+    yield alone(results, "a cut of 10,000 busy partitions, kB", BACKUP_LARGE, backup_loads.CUT_KILOBYTES, AT_MOST, 562)
+    yield alone(results, "memory to restore one topic among them, MiB", BACKUP_LARGE, backup_loads.RESTORE_MEBIBYTES, AT_MOST, 64)
+    yield alone(results, "millrace dev under a trickle stays below, MiB", BACKUP_DEV, backup_loads.DEV_MEBIBYTES, AT_MOST, 32)
 
 
 def registry_verdicts(results):

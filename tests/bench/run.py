@@ -293,9 +293,12 @@ class Bench:
                             (goals.LINK_PROMOTION, link_loads.promotion), (goals.LINK_IDLE, link_loads.idle),
                             (goals.TIER_READS, tier_loads.uploads_and_reads), (goals.TIER_PRODUCING, tier_loads.producing),
                             (goals.TIER_REPLICA, tier_loads.new_replica), (goals.TIER_SEGMENTS, tier_loads.many_segments),
+                            (goals.TIER_PARTITIONS, tier_loads.many_partitions),
                             (goals.BACKUP_LOSS, backup_loads.lost_records), (goals.BACKUP_PARTITIONS, backup_loads.many_partitions),
                             (goals.BACKUP_RATE, backup_loads.full_rate), (goals.BACKUP_TIERED, backup_loads.tiered_topics),
-                            (goals.BACKUP_IDLE, backup_loads.idle), (goals.REGISTRY, registry_loads.many_schemas)):
+                            (goals.BACKUP_IDLE, backup_loads.idle), (goals.BACKUP_SLOW, backup_loads.slow_topic),
+                            (goals.BACKUP_LARGE, backup_loads.large_cuts), (goals.BACKUP_DEV, backup_loads.dev_trickle),
+                            (goals.REGISTRY, registry_loads.many_schemas)):
             self.alone(title, functools.partial(load, self.arguments))
         self.alone("ns of an ACL decision", self.acl_decisions)
         self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
