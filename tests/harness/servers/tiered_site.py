@@ -2,6 +2,7 @@
 import base64
 import pathlib
 import re
+import subprocess
 
 from harness.clients.aged_clients import triples
 from harness.clients.aged_router import CONTROLLER, PATIENCE_SECONDS
@@ -130,6 +131,18 @@ class TieredSite(Site):
     def lower(self):
         """One run of the command that lowers the level."""
         return self.cluster.tool("kafka-features.sh", "downgrade", "--feature", f"{TIER_FEATURE}=0")
+
+
+def hold(site, *words):
+    site.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default", *words).check_returncode()
+
+
+def end_hold(site):
+    """Waits until retention is held, and ends that."""
+    describe = "kafka-configs.sh", "--describe", "--entity-type", "brokers", "--entity-default"
+    wait(lambda: "millrace.retention.hold=true" in site.cluster.tool(*describe).stdout, "retention is held")
+    eventually(lambda: hold(site, "--delete-config", "millrace.retention.hold") or True, PATIENCE_SECONDS, what="the hold ends",
+               ignore=subprocess.CalledProcessError)
 
 
 def local_segments(broker, place):

@@ -86,6 +86,14 @@ def check_tiering():
         checks.check("all records return", holds_within(lambda: [stored(broker, name) for name in names] == [45] * 3, SECONDS))
 
 
+def check_tiering_goes_on():
+    with small_cluster("remote.log.storage.system.enable=true", "log.segment.bytes=1048576") as (broker,):
+        create(broker, "huge", 100, [{"name": "remote.storage.enable", "value": "true"}, {"name": "local.retention.bytes", "value": "1"}])
+        call(broker, "AlterConfigs", 0, resources=[{"resource_type": 2, "resource_name": "huge", "configs": []}])
+        checks.check("the records do not fit", holds_within(lambda: "bytes are needed" in broker.log_text(), SECONDS))
+        checks.check("tiering goes on, so the topic takes more than the disk holds", write(broker, "huge", 100), broker.log_text())
+
+
 def check_link():
     with small_cluster() as (broker,), plain_cluster(sys.argv[1], 1) as (_, (source,)):
         create(source.start(), "huge", 100)
@@ -125,6 +133,6 @@ def check_new_replica():
 
 
 if __name__ == "__main__":
-    for part in check_restore, check_tiering, check_link, check_reassignment, check_new_replica:
+    for part in check_restore, check_tiering, check_tiering_goes_on, check_link, check_reassignment, check_new_replica:
         part()
     sys.exit(checks.exit_code())

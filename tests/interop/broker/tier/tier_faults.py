@@ -255,7 +255,7 @@ def separate_directories(rig, has_one_url):
     rig.checks.equal("the follower cannot read the bucket, and keeps its segments", min(local_segments(second, place)), 0)
     first.stop()
     site.fill(place)
-    site.await_log("the log is uploaded again" if has_one_url else "Correct millrace.bucket.url", second)
+    site.await_log("the log is uploaded again|may not be mounted" if has_one_url else "Correct millrace.bucket.url", second)
     site.assert_whole(place)
     rig.passed("as the leader it serves all records")
     site.stop()

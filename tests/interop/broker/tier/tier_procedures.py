@@ -10,12 +10,8 @@ from harness.scenarios.aged_ledger import split
 from harness.servers.link_sites import Link
 from harness.servers.rig import run_parts
 from harness.servers.sites import EARLIEST
-from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, local_segments,
+from harness.servers.tiered_site import (EARLIEST_LOCAL, KEYS, LATEST_TIERED, SMALL_SEGMENTS, SWITCHED_OFF, TIERED, hold, local_segments,
                                          remote_segments, wait)
-
-
-def hold(site, *words):
-    site.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default", *words).check_returncode()
 
 
 def settings(rig):
@@ -76,21 +72,25 @@ def level_and_hold(rig):
 
 
 def unclean_election(rig):
+    """The logs have parted, so the new leader cannot go on behind the bucket."""
     site, store = rig.on_directory(2, ["min.insync.replicas=1"])
     place = site.create("events", settings=TIERED)
     site.fill(place)
     site.await_remote(place)
-    first, shared = site.leader(place), len(site.ledger.records[place])
+    first = site.leader(place)
     second = site.brokers[1 - first.id]
     producer = site.producer()
+    site.configure("events", {"unclean.leader.election.enable": "true", "segment.bytes": "6000"})
+    first.stop()
+    producer.send(place, ["only on the second replica"])
+    shared = len(site.ledger.records[place])
     second.stop()
-    for _ in range(20):
-        producer.send(place, KEYS)
+    first.start()
+    site.fill(place)
     site.await_remote(place, [first])
     before = remote_segments(store, site.prefix(place))
     first.kill()
     second.start()
-    site.configure("events", {"unclean.leader.election.enable": "true"})
     site.await_log("set aside there", second)
     del site.ledger.records[place][shared:]
     site.assert_whole(place)
