@@ -39,7 +39,7 @@ def has_metric(site, line):
 def await_retention(site, settings=SMALL_SEGMENTS):
     """Retention by size needs no clock. When it has acted twice, every log has been checked."""
     if "sized" not in site.topics():
-        site.create("sized", settings={**settings, "retention.bytes": "1"})
+        site.create("sized", settings={**settings, "retention.bytes": "1", "retention.ms": "-1"})
     site.write("sized-0", WHOLE_SEGMENT)
     for _ in range(2):
         last = site.write("sized-0", WHOLE_SEGMENT)
@@ -84,7 +84,8 @@ def clock_without_bucket(rig):
     site.configure("events", {"retention.ms": "1"})
     wait(lambda: site.offset(place, EARLIEST) == 1, "retention goes on with the right clock")
     await_retention(site)
-    rig.checks.equal("what was written while the clock was behind stays", (site.values(stamped), len(site.committed("late"))), (["value"], 1))
+    rig.checks.equal("what was written while the clock was behind stays",
+                     (site.values(stamped), len(site.committed("late"))), (["value"], 1))
 
 
 def clock_of_whole_machine(rig):
@@ -92,7 +93,8 @@ def clock_of_whole_machine(rig):
     store = Directory(rig.folder / "bucket")
     site = rig.new_site(store.properties(), settings=CHECKS)
     clock = WallClock(rig.folder, site.coordinator, *site.brokers)
-    remote, local = site.start().create("remote", settings=TIERED), site.create("local", settings={**KEPT, "local.retention.ms": "86400000"})
+    remote = site.start().create("remote", settings=TIERED)
+    local = site.create("local", settings={**KEPT, "local.retention.ms": "86400000"})
     for place in remote, local:
         site.fill(place)
     site.await_remote(remote)
