@@ -1,4 +1,7 @@
-"""Kafka's requests and responses as dictionaries, in every version, by the schemas of lib/kafka. Tagged fields are not read."""
+"""Kafka's requests and responses as dictionaries, in every version, by the schemas of lib/kafka.
+
+Tagged fields are read only for DescribeBackup.
+"""
 import dataclasses
 import io
 import re
@@ -24,6 +27,7 @@ class Field:
     versions: range = range(32768)
     default: str = None
     is_tagged: bool = False
+    tag: int = None
     is_nullable: bool = False
     fields: list = dataclasses.field(default_factory=list)
 
@@ -49,6 +53,8 @@ def read_field(words, structs):
             field.versions = version_range(word)
         elif word.startswith("default("):
             field.default = word[8:-1]
+        elif word.startswith("tag("):
+            field.tag = int(word[4:].replace(")", ",").split(",")[0])
         field.is_tagged |= word.startswith("tag(")
         field.is_nullable |= word.startswith("nullable")
     return field
@@ -91,6 +97,7 @@ class Codec:
     def __init__(self, api, version):
         self.version = version
         self.is_flexible = version >= api.flexible_from
+        self.reads_tags = api is APIS["DescribeBackup"]
 
     def carried(self, fields):
         return [field for field in fields if self.version in field.versions and not field.is_tagged]
@@ -159,9 +166,12 @@ class Codec:
                 return data.read(length).decode() if kind == "string" else data.read(length)
             return [self.read(kind[2:], fields, data) for _ in range(length)]
         value = {field.name: self.read_field(field, data) for field in self.carried(fields)}
+        tagged = {field.tag: field for field in fields if field.is_tagged} if self.reads_tags else {}
+        value.update((field.name, self.default(field)) for field in tagged.values())
         for _ in range(self.read_varint(data) if self.is_flexible else 0):
-            self.read_varint(data)
-            data.read(self.read_varint(data))
+            field, encoded = tagged.get(self.read_varint(data)), data.read(self.read_varint(data))
+            if field:
+                value[field.name] = self.read_field(field, io.BytesIO(encoded))
         return value
 
 

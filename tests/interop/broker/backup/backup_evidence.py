@@ -31,7 +31,8 @@ def begin(rig, count=1, settings=()):
 def await_green(backups, field="all_read_at_ms"):
     """Returns the status after a check that has begun later than this call."""
     began = now_millis()
-    return backups.wait(lambda found: found[field] > began and not found["problem"] and not found["missed_count"], "a check passes")
+    return backups.wait(lambda found: found[field] > began and not found["problem"] and not found["missed_count"] and found,
+                        "a check passes")
 
 
 def restored(rig, store, *places, settings=(), **request):
