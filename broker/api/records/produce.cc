@@ -115,11 +115,8 @@ void validate_on_loop(Services& services, const runtime::FrameOrigin& origin,
                       ProducedBatch& batch) {
     const auto* scans = static_cast<const ProduceScan*>(origin.note.get());
     std::size_t no_budget = 0;
-    const log::LogConfig& config = batch.partition->log().config();
-    const bool stamps = config.timestamp_type == log::TimestampType::log_append_time;
-    const WallTime now = stamps ? services.loop.stamp_now() : services.loop.wall_now();
     batch.valid = log::validate_quickly(
-        batch.records, batch.id, config, now.millis,
+        batch.records, batch.id, batch.partition->log().config(), services.loop.wall_now().millis,
         scans != nullptr ? scans->find(batch.records) : nullptr,
         scans != nullptr ? no_budget : services.offload.loop_budget(services.loop.now()));
 }

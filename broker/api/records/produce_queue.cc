@@ -127,11 +127,9 @@ void ProduceQueue::start_validation() {
     x_is_validating = true;
     const auto shared = std::make_shared<std::vector<ValidationJob>>(std::move(jobs));
     x_services.offload.run(
-        [shared, now = x_services.loop.wall_now(), stamp = x_services.loop.stamp_now()] {
+        [shared, now = x_services.loop.wall_now().millis] {
             for (ValidationJob& job : *shared) {
-                const bool stamps =
-                    job.config.timestamp_type == log::TimestampType::log_append_time;
-                job.run((stamps ? stamp : now).millis);
+                job.run(now);
             }
         },
         [self = shared_from_this(), shared, covered] {
