@@ -221,15 +221,33 @@ Job<> RestoreSurvey::check_records(archive::CutCheck& checks, RestorePlan& plan)
     co_return {};
 }
 
-// A partition that is uploaded while it is copied drops its closed segments when space is short.
+// A partition that is uploaded while it is copied keeps only what its local retention asks for.
 // A hold of retention prevents that, and the restore of a whole cluster has one.
-std::uint64_t RestoreSurvey::local_bytes_max(const archive::Topic& topic) const {
+Job<std::uint64_t> RestoreSurvey::local_bytes(archive::PartitionId id, std::uint64_t copied) const {
+    const archive::Topic& topic = *x_topics.at(id.topic_id);
+    const archive::Image& image = *topic.partitions.begin()[id.index];
     const log::LogConfig config = config_of(topic);
     const bool may_write =
         !x_order.terms.is_read_only || has_source_bucket(x_context.services.config.in_force());
-    const bool drops_segments = !is_whole(x_order) && may_write && config.is_tiered() &&
-                                !config.is_copy_disabled && !config.is_retention_held;
-    return drops_segments ? 2 * static_cast<std::uint64_t>(config.segment_bytes) : UINT64_MAX;
+    if (!may_write || !config.is_tiered() || config.is_copy_disabled || config.is_retention_held) {
+        co_return copied;
+    }
+    std::uint64_t kept = copied;
+    if (config.local_retention_ms >= 0 &&
+        copied > archive::piece_bytes(image, image.start_offset)) {
+        const auto part = CO_TRY(co_await archive::TieredPart::read(x_backup, id, image.tier));
+        for (const bucket::RemoteSegment& segment :
+             part.segments(image.start_offset, std::min(image.tier.end_offset, image.end_offset))) {
+            if (segment.newest_millis >= x_context.broker.now_ms() - config.local_retention_ms) {
+                break;
+            }
+            kept -= segment.bytes;
+        }
+    }
+    if (config.local_retention_bytes >= 0) {
+        kept = std::min(kept, static_cast<std::uint64_t>(config.local_retention_bytes));
+    }
+    co_return std::min(copied, kept + 2 * static_cast<std::uint64_t>(config.segment_bytes));
 }
 
 Job<> RestoreSurvey::check_room(RestorePlan& plan) const {
@@ -259,13 +277,14 @@ Job<> RestoreSurvey::check_room(RestorePlan& plan) const {
         if (topic->name == kafka::kTransactionTopic) {
             continue;
         }
-        const std::uint64_t local_max = local_bytes_max(*topic);
         for (const auto& [index, partition] : placed.record.partitions) {
             const archive::Image& image = *topic->partitions.begin()[index];
             const std::uint64_t bytes =
                 archive::piece_bytes(image, image.start_offset) + value_or(tiered, {id, index}, 0);
+            const std::uint64_t kept =
+                is_whole(x_order) ? bytes : CO_TRY(co_await local_bytes({id, index}, bytes));
             for (const std::int32_t broker : partition.replicas) {
-                needs[broker] += std::min(bytes, local_max);
+                needs[broker] += kept;
             }
         }
     }

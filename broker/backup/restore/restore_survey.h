@@ -48,7 +48,7 @@ class RestoreSurvey {
     Job<> read_tiered_partition(archive::PartitionId id, const LostRanges& lost,
                                 const Adopter& adopter, TieredBytes& bytes) const;
     Job<> check_records(archive::CutCheck& checks, RestorePlan& plan) const;
-    std::uint64_t local_bytes_max(const archive::Topic& topic) const;
+    Job<std::uint64_t> local_bytes(archive::PartitionId id, std::uint64_t copied) const;
     Job<> check_room(RestorePlan& plan) const;
     void check_earlier_attempt(RestorePlan& plan) const;
 

@@ -292,7 +292,7 @@ def other_buckets(rig):
 def tiered_records_need_room(rig):
     volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=20m", "tmpfs")
     store, site, backups = original(rig)
-    place = site.create("events", settings={**TIERED, "segment.bytes": "1048576"})
+    place = site.create("events", settings={**TIERED, "segment.bytes": "1048576", "file.delete.delay.ms": "0"})
     site.cluster.kcat("-P", "-t", "events", "-Xacks=all", lines=("r" * 999 + "\n") * 30_000).check_returncode()
     site.await_remote(place)
     write_cuts(site, backups, place, "last")
@@ -308,8 +308,12 @@ def tiered_records_need_room(rig):
     rig.checks.equal("no topic was created", target.topics(), {})
     target.restart("millrace.retention.hold=false")
     expect(rig, target, "a topic that is tiered while it is copied fits", 0, [], *order, "--as=again")
+    for millis, status in ("1", 0), ("86400000", 1):
+        site.configure("events", {"local.retention.bytes": None, "local.retention.ms": millis})
+        backups.await_cut()
+        expect(rig, target, f"the plan counts what local.retention.ms={millis} keeps", status, ["needs"], *order, "--as=copy", "--dry-run")
     run("mount", "-o", "remount,size=100m", volume)
-    expect(rig, target, "and a larger volume takes a whole copy", 0, [], *order, "--as=copy", "--read-only")
+    expect(rig, target, "and a larger volume takes a whole copy", 0, [], *order, "--as=copy")
 
 
 PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, wrong_topic_deleted, cancelled_cluster,
