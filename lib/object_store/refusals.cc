@@ -68,8 +68,9 @@ constexpr std::array kKnownRefusals{
     KnownRefusal{"RetentionPolicyNotMet BlobImmutableDueToPolicy BlobImmutableDueToLegalHold",
                  "object lock", Errc::invalid_argument, Cause::other, "the object is locked",
                  "wait until its retention ends, or lift the hold"},
-    KnownRefusal{"AuthenticationFailed AuthorizationFailure", "", Errc::invalid_argument,
-                 Cause::credentials, "the storage account refuses this client",
+    KnownRefusal{"AuthenticationFailed AuthorizationFailure InvalidAuthenticationInfo", "",
+                 Errc::invalid_argument, Cause::credentials,
+                 "the storage account refuses this client",
                  "check millrace.bucket.azure.account, the credentials and the account's firewall"},
     KnownRefusal{"KeyBasedAuthenticationNotPermitted", "", Errc::invalid_argument, Cause::other,
                  "the storage account forbids shared keys",
@@ -131,7 +132,7 @@ std::optional<std::string> region_fault(const runtime::ReceivedResponse& answer,
 // A message may quote the name of a role or an object, so "kms" must be a word of its own.
 bool concerns_kms(int status, const StoreError& error) {
     const std::string message = " " + lower_case(error.message);
-    return status != 404 && !is_overload(status, error) &&
+    return !error.code.starts_with("NoSuch") && !is_overload(status, error) &&
            (lower_case(error.code).starts_with("kms") || message.contains(" kms:") ||
             message.contains(" kms "));
 }

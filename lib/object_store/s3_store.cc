@@ -33,7 +33,10 @@ Result<std::string> evidence_in(const StoreOutcome& outcome, const RuleQuestion&
                                 std::string_view prefix) {
     // A gateway that cannot show a lifecycle may have one in its own terms.
     const bool is_lacking = outcome.answer.status == 501 && question.rule != Rule::expiry;
-    if (outcome.has_cause(Cause::missing_rule) || is_lacking || outcome.answer.status == 204) {
+    // Garage says without a document that there is no rule.
+    const bool is_blank = outcome.answer.body.empty() &&
+                          (outcome.answer.status == 204 || outcome.answer.status == 404);
+    if (outcome.has_cause(Cause::missing_rule) || is_lacking || is_blank) {
         return "";
     }
     TRY(outcome.status());
