@@ -12,6 +12,7 @@
 #include "broker/metadata/zk_paths.h"
 #include "broker/server/election_inquiry.h"
 #include "broker/server/exit_code.h"
+#include "broker/server/planned_stop.h"
 #include "broker/server/service_options.h"
 #include "broker/tier/service/tier_service.h"
 #include "lib/base/log.h"
@@ -534,6 +535,61 @@ void Node::apply_topic_settings(const std::optional<std::string>& only) {
         set_throttled_replicas(*x_services, *only, topic_settings(*only));
     }
     x_controller->settings_changed(only);
+}
+
+void Node::stop() {
+    if (x_stopping) {
+        return;
+    }
+    x_stopping = true;
+    log_info("broker", "stopping");
+    const BrokerState before = std::exchange(x_state, BrokerState::pending_shutdown);
+    x_session.stop();
+    x_deleted_topics.stop();
+    // A broker that no controller has contacted yet leads no partitions.
+    if (before != BrokerState::running || controller_epoch() == 0) {
+        finish_stop();
+        return;
+    }
+    x_shutdown_epoch = controller_epoch();
+    ControlledShutdown::Options options;
+    options.broker_id = broker_id();
+    options.controller = [this] { return address_of(x_metadata.controller_id()); };
+    options.client = peer_client();
+    x_shutdown = std::make_unique<PlannedStop>(x_runtime, x_config, x_session, *x_backups, options);
+    x_shutdown->begin([this] { finish_stop(); });
+}
+
+void Node::finish_stop() {
+    x_state = BrokerState::shutting_down;
+    x_session.abandon();
+    x_directories.stop_cleaner();
+    x_listeners.stop();
+    detach_znodes();
+    if (x_replication != nullptr) {
+        x_dead_letters.reset();
+        std::ranges::for_each(x_node_features, &NodeFeature::stop);
+        x_replication->stop();
+        x_transactions->stop();
+        x_replicas->mover().stop();
+    }
+    const auto close_directories = x_life.guard([this] {
+        x_directories.close([this](bool all_closed) {
+            if (x_state != BrokerState::not_running) {
+                end(all_closed ? kExitOk : kExitDisk);
+            }
+        });
+    });
+    x_history.finish([this, close_directories] {
+        x_session.close([this, close_directories] { x_history.when_idle(close_directories); });
+    });
+}
+
+void Node::end(int exit_code) {
+    x_stopping = true;
+    x_state = BrokerState::not_running;
+    x_session.abandon();
+    x_on_end(exit_code);
 }
 
 }  // namespace millrace::broker::server

@@ -10,7 +10,6 @@
 #include "broker/api/records/dead_letter_writer.h"
 #include "broker/cluster/clock_watch.h"
 #include "broker/cluster/cluster_service.h"
-#include "broker/cluster/controlled_shutdown.h"
 #include "broker/cluster/controller_driver.h"
 #include "broker/cluster/dynamic_configs.h"
 #include "broker/cluster/feature_watch.h"
@@ -43,6 +42,7 @@ class TierService;
 namespace millrace::broker::server {
 
 class AclStore;
+class PlannedStop;
 
 // The states of Kafka's BrokerState metric.
 enum class BrokerState : std::int8_t {
@@ -144,8 +144,6 @@ class Node {
     void set_broker_config();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);
-    void hand_over();
-    void take_last_cut();
     void finish_stop();
     void end(int exit_code);
 
@@ -187,7 +185,7 @@ class Node {
     std::unique_ptr<tier::TierService> x_tier;
     std::unique_ptr<backup::BackupService> x_backups;
     std::vector<NodeFeature*> x_node_features;  // those three, once the broker is registered
-    std::unique_ptr<ControlledShutdown> x_shutdown;
+    std::unique_ptr<PlannedStop> x_shutdown;
     std::int32_t x_shutdown_epoch = 0;  // of the controller that x_shutdown has last asked
     bool x_stopping = false;
     runtime::Life x_life;

@@ -98,14 +98,19 @@ def tiered_damage(rig):
     store, site, backups = begin(rig)
     site.fill(place := site.create("events", settings={**TIERED, "local.retention.bytes": "-2"}), 4)
     wait(lambda: len(remote_segments(store, site.prefix(place))) >= 3, "segments are tiered")
-    for part, spoil in itertools.product(("/segments/", "/manifests/"), (rot, os.unlink)):
+    for part, spoil in itertools.product(("/manifests/", "/segments/"), (rot, os.unlink)):
         await_green(backups)
         for file in files(store, part):
             spoil(file)
         await_green(backups)
         rig.checks.check(f"after {spoil.__name__} of {part}, all is uploaded again", restored(rig, store, place) == site.values(place))
-    site.configure("events", TIERED)
+
+
+def tiered_loss(rig):
+    store, site, backups = begin(rig)
+    site.fill(place := site.create("events", settings=TIERED), 4)
     site.await_remote(place)
+    backups.await_cut()
     for file in files(store, "/segments/"):
         rot(file)
     backups.wait(lambda found: found["is_unrestorable"] or found["missed_count"], "the status fails")
@@ -261,8 +266,8 @@ def no_bucket(rig):
     rig.checks.equal("a corrected bucket is used", await_green(backups)["has_written"], 1)
 
 
-PARTS = [idle_damage, large_backup, tiered_damage, changed_key, mistyped_key, older_disk, empty_disk, running_clone, all_disks_back,
-         damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket]
+PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
+         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
