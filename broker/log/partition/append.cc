@@ -217,7 +217,8 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
     if (log.life().is_closed()) {
         return refuse_append(log, ErrorCode::not_leader_or_follower, "the broker is stopping");
     }
-    const std::int64_t now = log.now_millis();
+    const bool stamps_time = log.config().timestamp_type == TimestampType::log_append_time;
+    const std::int64_t now = stamps_time ? log.loop().stamp_now().millis : log.now_millis();
     const bool is_client = append.origin == AppendOrigin::client;
     ValidBatch valid_now;
     if (is_client && append.validated == nullptr) {
