@@ -4,6 +4,7 @@
 #include "lib/kafka/admin/groups.h"
 #include "lib/kafka/admin/sequence.h"
 #include "lib/kafka/admin/users.h"
+#include "lib/kafka/backup.h"
 #include "tests/support/fake_brokers.h"
 
 namespace admin_calls_test {
