@@ -66,8 +66,9 @@ Bytes encode_head(const Head& head) {
     stored["lost_start"] = head.lost_start;
     stored["lost_end"] = head.lost_end;
     stored["returned"] = head.returned;
-    if (head.unchecked_epoch >= 0) {
-        stored["unchecked_epoch"] = head.unchecked_epoch;
+    if (head.unchecked.epoch >= 0) {
+        stored["unchecked_epoch"] = head.unchecked.epoch;
+        stored["unchecked_offset"] = head.unchecked.start_offset;
     }
     return to_bytes(stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
@@ -95,7 +96,8 @@ Result<Head> decode_head(BytesView bytes) {
         head.returned.insert(static_cast<std::int32_t>(fields.number(id, 0, INT32_MAX)));
     }
     if (const nlohmann::json& epoch = fields.at("unchecked_epoch"); !epoch.is_null()) {
-        head.unchecked_epoch = static_cast<std::int32_t>(fields.number(epoch, 0, INT32_MAX));
+        head.unchecked.epoch = static_cast<std::int32_t>(fields.number(epoch, 0, INT32_MAX));
+        head.unchecked.start_offset = fields.count("unchecked_offset");
     }
     if (!fields.ok() || !fields.at("has_manifest").is_boolean() ||
         !fields.at("returned").is_array()) {

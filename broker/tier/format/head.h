@@ -24,9 +24,9 @@ struct Head {
     std::int64_t lost_end = 0;
     // The replicas that need nothing of the bucket, since tiering was switched off.
     std::set<std::int32_t> returned = {};
-    // Leaders from this epoch on may have served without a look at the bucket, and have uploaded
-    // nothing. Records of these epochs in the bucket are those of another copy of the cluster.
-    std::int32_t unchecked_epoch = -1;
+    // From this epoch and offset on, leaders may have served without a look at the bucket, and have
+    // uploaded nothing. What the bucket has from there on is of another copy of the cluster.
+    log::EpochStart unchecked = {};
 
     ObjectName manifest_name() const { return {ObjectKind::manifest, committed, 0}; }
 };

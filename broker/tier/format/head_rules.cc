@@ -42,11 +42,16 @@ bool have_all_returned(const Head& head, std::span<const std::int32_t> replicas)
                                [&](std::int32_t id) { return head.returned.contains(id); });
 }
 
+// The only replica keeps its leader epoch across a restart.
 std::int64_t unchecked_start(const Head& head, const log::LeaderEpochs& epochs) {
-    const auto first = std::ranges::lower_bound(epochs.entries(), head.unchecked_epoch, {},
-                                                &log::EpochStart::epoch);
-    return head.unchecked_epoch < 0 || first == epochs.entries().end() ? INT64_MAX
-                                                                       : first->start_offset;
+    std::int64_t start = INT64_MAX;
+    for (const auto& [epoch, offset] : epochs.entries()) {
+        if (head.unchecked.epoch >= 0 && epoch >= head.unchecked.epoch) {
+            start = std::min(start,
+                             epoch == head.unchecked.epoch ? head.unchecked.start_offset : offset);
+        }
+    }
+    return start;
 }
 
 bool fits_log(const Head& head, const log::LeaderEpochs& epochs, std::int64_t high_watermark) {

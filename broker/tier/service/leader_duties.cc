@@ -66,7 +66,7 @@ bool LeaderDuties::is_urgent(const log::PartitionLog& log) const {
     if (x_is_closed) {
         return log.config().is_tiered();
     }
-    if (!x_ledger.is_open() || !has_followed_cut(log)) {
+    if (!x_ledger.is_open() || !has_followed_cut(log) || x_catalog.findings().has_repaired) {
         return true;
     }
     const bucket::Lineage& lineage = x_ledger.manifest()->current;

@@ -45,7 +45,7 @@ bool Ledger::is_open() const {
 void Ledger::expect_orphans() {
     x_orphans_settled = x_catalog.context().now() + x_catalog.context().settings.delete_delay;
     if (!std::exchange(x_expects_orphans, true)) {
-        x_sweep_due = x_orphans_settled;
+        x_sweep_due = std::min(x_sweep_due, x_orphans_settled);
     }
 }
 
@@ -55,11 +55,11 @@ void Ledger::survey_soon(bool doubts_manifest) {
 }
 
 Job<> Ledger::note_checked() {
-    if (x_catalog.head()->unchecked_epoch < 0) {
+    if (x_catalog.head()->unchecked.epoch < 0) {
         co_return {};
     }
     const auto edit = [this](bucket::Head& head) -> Status {
-        head.unchecked_epoch = -1;
+        head.unchecked = {};
         return head.owner == x_owner ? Status() : taken_over();
     };
     co_return co_await x_catalog.update_head(edit);
@@ -74,9 +74,8 @@ Job<> Ledger::claim() {
         if (head.owner != bucket::Stamp()) {
             expect_orphans();
         }
-        if (head.unchecked_epoch < 0 && head.owner.epoch < x_leader_epoch &&
-            TRY(x_catalog.partition())->was_held_for_bucket()) {
-            head.unchecked_epoch = x_leader_epoch;
+        if (head.unchecked.epoch < 0 && TRY(x_catalog.partition())->was_held_for_bucket()) {
+            head.unchecked = {x_leader_epoch, TRY(led_log())->log_end_offset()};
         }
         context.stamp_number =
             std::max({context.stamp_number, head.owner.number, head.committed.number});

@@ -195,6 +195,9 @@ class BrokerTier final : public TierService {
         if (x_health) {
             x_health->tick();
         }
+        for (const replica::Partition* held : x_services->replicas.all()) {
+            (void)held->awaits_bucket();  // so the wait ends, or is reported, without a request too
+        }
         x_controller->tick();
     }
 
@@ -230,7 +233,6 @@ class BrokerTier final : public TierService {
             }
             held->log().set_remote(tiered);
             tiered->tick();
-            (void)held->awaits_bucket();  // so the wait ends without a request too
         }
     }
 

@@ -54,10 +54,12 @@ TEST_CASE("A head does not fit records that were written without a look at the b
     epochs.assign(3, 50);
     Head head{.figures = {0, 80, 3, 800, 8}};
     REQUIRE(fits_log(head, epochs, 100));
-    head.unchecked_epoch = 2;
+    head.unchecked = {2, 70};
     REQUIRE(unchecked_start(decode_head(encode_head(head)).value(), epochs) == 50);
     REQUIRE_FALSE(fits_log(head, epochs, 100));
-    head.unchecked_epoch = 4;
+    head.unchecked = {3, 70};
+    REQUIRE(unchecked_start(decode_head(encode_head(head)).value(), epochs) == 70);
+    head.unchecked = {4, 5};
     REQUIRE(fits_log(head, epochs, 100));
 }
 
