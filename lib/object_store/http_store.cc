@@ -45,7 +45,9 @@ std::unexpected<Error> fail_range(const runtime::ReceivedResponse& answer) {
 }
 
 Result<SharedBytes> range_in(const StoreOutcome& outcome, Range range) {
-    if (outcome.answer.status == 416) {
+    // Azurite answers with an empty range for one that begins at the object's end.
+    if (outcome.answer.status == 416 ||
+        outcome.answer.header("content-range").ends_with(fmt::format("/{}", range.position))) {
         return fail(short_object(range, 0));
     }
     TRY(outcome.status());

@@ -178,6 +178,8 @@ def azure(checks, store, folder):
 
 def conformance(checks, store):
     environment = {**os.environ, "MILLRACE_TEST_BUCKET": "\n".join(store.properties("conformance"))}
+    if isinstance(store, Ceph):
+        environment["MILLRACE_TEST_NEEDS_ALL_PARTS"] = "1"
     done = subprocess.run([sys.argv[3], "[store]"], env=environment, capture_output=True, text=True, check=False)
     checks.check("the conformance cases", done.returncode == 0 and store.objects("conformance/"), done.stdout + done.stderr)
 

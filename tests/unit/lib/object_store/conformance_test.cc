@@ -73,8 +73,10 @@ TEST_CASE("A store lists and removes awkward keys", "[store]") {
     const auto rig = every_store();
     Sizes expected;
     std::vector<std::string> keys{"t/never", "t/deep", "t/a b/below"};
+    // Azure turns a backslash into a slash. Its prefix may have none, and our keys have none.
+    const char* const signs = rig->store().name().starts_with("az://") ? "t/*~" : "t/*~\\";
     for (const std::string key : {"t/a b", "t/a+b", "t/100%25", "t/<&'\">", "t/ü€", "t/?x=1#y",
-                                  "t/.hidden", "t/deep/er/x", "t/*~\\"}) {
+                                  "t/.hidden", "t/deep/er/x", signs}) {
         must(rig->put(key, key));
         expected[key] = key.size();
         keys.push_back(key);
@@ -167,7 +169,12 @@ TEST_CASE("Parts may differ in size, and some may be left out", "[store]") {
     const Upload shorter = must(rig->begin("shorter"));
     const Part first = must(rig->put_part(shorter, 1, bodies[0]));
     must(rig->put_part(shorter, 2, bodies[2]));
-    must(rig->complete(shorter, {first}));
+    const Status completed = rig->complete(shorter, {first});
+    if (std::getenv("MILLRACE_TEST_NEEDS_ALL_PARTS") != nullptr && !completed) {  // as Ceph does
+        must_fail(rig->get("shorter"), Errc::not_found, "");
+        return;
+    }
+    must(completed);
     REQUIRE((must(rig->get("shorter")) == bodies[0]));
 }
 
