@@ -34,6 +34,14 @@ class BrokerBackups final : public BackupService {
                                        controller_changed();
                                    },
                                .report = [this](kafka::Dependents& out) { report(out); }});
+        // Opening a store may read a CA file, which the loop may do only before it serves. The
+        // first use tries again, and reports an error.
+        if (x_context.settings().is_enabled || x_context.settings().expects_restore) {
+            (void)x_context.store();
+        }
+        if (has_source_bucket(services.config.in_force())) {
+            (void)source_backup(x_context, "");
+        }
     }
 
     void attach() override { wake(); }

@@ -151,7 +151,7 @@ class Views:
         self.old.brokers[0].stop()
         self.old.start(controller=0)
         self.has("age_seconds")
-        self.has_alerts("BackupTooOld")
+        self.has_alerts("BackupTooOld", "BackupProblem")
         away.rename(self.bucket)
         self.has("problem", 0)
         self.has_alerts()
