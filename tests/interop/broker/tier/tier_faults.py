@@ -246,7 +246,10 @@ def separate_directories(rig, has_one_url):
         own = Directory(broker.folder / "bucket")
         # A broker runs in its folder, so this is one path with two directories, as when a mount is missing.
         broker.settings += ["millrace.bucket.url=file:///proc/self/cwd/bucket"] if has_one_url else own.properties()
-    place = site.start().create("events", settings=TIERED)
+    site.start()
+    for broker in site.brokers:  # Otherwise the broker that comes second refuses its empty directory.
+        (Directory(broker.folder / "bucket" / site.cluster_id() / "0/writers").folder / "new").touch()
+    place = site.create("events", settings=TIERED)
     site.fill(place)
     first = site.leader(place)
     second = site.brokers[1 - first.id]
@@ -255,7 +258,7 @@ def separate_directories(rig, has_one_url):
     rig.checks.equal("the follower cannot read the bucket, and keeps its segments", min(local_segments(second, place)), 0)
     first.stop()
     site.fill(place)
-    site.await_log("the log is uploaded again|may not be mounted" if has_one_url else "Correct millrace.bucket.url", second)
+    site.await_log("the log is uploaded again" if has_one_url else "Correct millrace.bucket.url", second)
     site.assert_whole(place)
     rig.passed("as the leader it serves all records")
     site.stop()
@@ -288,7 +291,7 @@ def neighbors(rig):
     wait(lambda: sum("/manifests/" in key for key in store.objects()) == 6, "the old manifests are deleted")
     for key in "notes", "shared/notes", f"shared/{ours.cluster_id()}/notes", f"shared/{ours.cluster_id()}x/0/topics/notes":
         store.write(key, b"of somebody else")
-    own = f"shared/{ours.cluster_id()}/0/topics/"
+    own = f"shared/{ours.cluster_id()}/0/"
     others = {key: size for key, size in store.objects().items() if not key.startswith(own)}
     ours.restart()
     ours.delete("deleted")
