@@ -21,6 +21,7 @@ foreach(directory accidents link tier backup registry)
 endforeach()
 target_link_libraries(sim_test PRIVATE registry_server registry_avro)
 target_link_libraries(sim_test PRIVATE millrace_flags fmt::fmt CLI11::CLI11 coordinator_admin coordinator_settings broker_admin broker_tier_format lib_zk lib_kafka)
+target_link_options(sim_test PRIVATE LINKER:--wrap=PKCS5_PBKDF2_HMAC) # see backup/key_cache.cc
 target_compile_options(sim_test PRIVATE -fPIC)
 set_target_properties(sim_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 millrace_precompiled(sim_test)

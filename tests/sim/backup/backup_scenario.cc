@@ -59,9 +59,10 @@ Outcome run_backups(const ScenarioOptions& options) {
     Role role{.brokers = variant.brokers > 0 ? variant.brokers : brokers,
               .interval = draw_interval(world.random()),
               .retention = variant.retention};
-    // That scenario waits for several checks of the backup, so it has a smaller and quicker cluster.
+    // That scenario waits for several checks of the backup, so it has a smaller cluster and shorter times.
     const bool has_accidents = variant.name == kAccidentScenario;
     if (has_accidents) {
+        shared.store_faults.delay /= 10;
         role = {.brokers = tier::draw_from<std::int16_t>(world.random(), {1, 1, 2, 2, 3}),
                 .interval = 500ms,
                 .retention = tier::draw_from<Duration>(world.random(), {6s, role.retention})};

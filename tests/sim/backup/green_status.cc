@@ -12,7 +12,8 @@ namespace {
 // As `millrace backup status` decides, which also compares the age with its own clock.
 bool is_green(const kafka::DescribeBackupResponse& status) {
     return status.is_enabled && !status.has_conflict && status.problem.empty() &&
-           !status.is_closed && status.missed_count == 0 && status.whole_at_ms >= 0;
+           !status.is_closed && status.missed_count == 0 && status.whole_at_ms >= 0 &&
+           status.verified_at_ms >= 0;
 }
 
 // The clocks of several controllers may have shown the time.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tests/sim/checks/stored_journal.h"
 #include "tests/sim/checks/stored_segments.h"
 #include "tests/sim/sim_inode.h"
 
@@ -32,8 +33,13 @@ std::int64_t add_batches(BytesView bytes, Copies& copies) {
 
 Copies copies_on(const Cluster& cluster, std::int32_t broker) {
     Copies copies;
-    const SimDisk::InodePtr logs =
-        cluster.world.disk(cluster.site.broker(broker)).find("/data/kafka");
+    const SimDisk& disk = cluster.world.disk(cluster.site.broker(broker));
+    for (const JournaledRecords& records : journaled_records(disk)) {
+        if (disk.find(records.segment) != nullptr) {
+            add_batches(records.bytes, copies);
+        }
+    }
+    const SimDisk::InodePtr logs = disk.find("/data/kafka");
     for (const auto& [partition, directory] : logs->entries) {
         for (const auto& [name, file] : directory->entries) {
             if (name.ends_with(".log") && !is_marked_for_deletion(partition)) {
