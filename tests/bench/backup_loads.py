@@ -256,16 +256,17 @@ def on_directory(stack, options, interval_millis):
 
 
 def slow_topic(options):
-    """1,080 cuts end just after the third merge, when the bucket has the most copies."""
+    """The bucket has the most copies just after a merge, so the highest sample counts."""
     while True:
         with contextlib.ExitStack() as stack:
             bed, store = on_directory(stack, options, 100)
-            topics = bed.create("slow", 1, [[0]])
-            for _ in range(200 if options.quick else 1080):
+            topics, copies = bed.create("slow", 1, [[0]]), []
+            for number in range(200 if options.quick else 800):
                 produce(bed.streams(topics, 1, 1, size=10_000))
                 bed.backups.await_cut()
-            copies = sum(store.objects().values()) / bed.segment_bytes(topics)
-        yield {COPIES: copies}
+                if number % 10 == 9:
+                    copies.append(sum(store.objects().values()) / bed.segment_bytes(topics))
+        yield {COPIES: max(copies)}
 
 
 def large_cuts(options):
