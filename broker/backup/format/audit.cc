@@ -48,7 +48,7 @@ Cut added_to(const Cut& parent, const Cut& cut, const std::set<kafka::Uuid>& pur
 
 // Checks the cuts of a chain in their order, and fails at the first damaged one.
 struct ChainWalk {
-    CutCheck check;
+    CutCheck& check;
     const std::set<kafka::Uuid>& purged;
     std::int64_t first = 0;
     Cut parent = {};
@@ -124,18 +124,18 @@ Job<> Audit::take_inventory(CutName newest, std::uint64_t budget) {
     co_return {};
 }
 
-CutCheck Audit::make_check(std::shared_ptr<Progress> progress) {
-    CutCheck check(x_backup, Depth::pieces, {}, std::move(progress));
+void Audit::begin_check() {
+    *x_progress = {};
+    CutCheck& check = x_check.emplace(x_backup, Depth::pieces, kafka::Uuid(), x_progress);
     check.set_keyring(&x_keys);
     check.set_trust([this](const std::string& key, std::uint64_t size) {
         return x_present->trusts(key, size) && !x_suspects.contains(last_part(key));
     });
-    return check;
 }
 
 // A chain that has left the window meanwhile has no faults.
 Job<Findings> Audit::check_chain(CutName last) {
-    ChainWalk walk{make_check(std::make_shared<Progress>()), x_purged, x_first};
+    ChainWalk walk{*x_check, x_purged, x_first};
     const auto loaded =
         co_await x_backup.load(last, nullptr, [&walk](const Cut& cut) { return walk.step(cut); });
     // This release cannot restore the cuts of a later one either.
@@ -158,11 +158,10 @@ Job<Findings> Audit::check_chain(CutName last) {
 
 // The cut in memory tells what has to be uploaded again, even if the stored one is gone.
 Job<> Audit::check_newest(const Cut& newest, AuditReport& report) {
-    const auto progress = std::make_shared<Progress>();
-    CutCheck check = make_check(progress);
+    x_progress->damaged.clear();
     const Cut needed = added_to(Cut(), newest, x_purged);
-    report.newest = CO_TRY(co_await check.check(needed));
-    report.lost_objects = progress->damaged;
+    report.newest = CO_TRY(co_await x_check->check(needed));
+    report.lost_objects = x_progress->damaged;
     suspect(report.lost_objects);
     const auto stored = co_await x_backup.load(newest.name, no_topic);
     report.needs_full_cut = !stored || report.newest.count == 0;
@@ -219,6 +218,7 @@ Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
     const std::int64_t number = newest->name.number;
     const std::size_t suspect_count = x_suspects.size();
     CO_TRY(co_await take_inventory(newest->name, budget));
+    begin_check();
     AuditReport report;
     report.earlier = CO_TRY(co_await check_chain(newest->name));
     if (report.earlier.count > 0) {

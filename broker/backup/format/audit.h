@@ -34,7 +34,7 @@ class Audit {
 
  private:
     Job<> take_inventory(CutName newest, std::uint64_t budget);
-    CutCheck make_check(std::shared_ptr<Progress> progress);
+    void begin_check();
     Job<Findings> check_chain(CutName last);
     Job<> check_newest(const Cut& newest, AuditReport& report);
     std::set<std::ptrdiff_t> chains_due(const std::vector<CutName>& ends) const;
@@ -52,6 +52,8 @@ class Audit {
     // Of the present run.
     Shared<Inventory> x_present = x_before;
     Inventory::Sample x_sample;
+    std::shared_ptr<Progress> x_progress = std::make_shared<Progress>();
+    std::optional<CutCheck> x_check;  // one for all chains, so that nothing is read twice
     std::vector<CutName> x_cuts;
     std::int64_t x_first = 0;  // of the window
     std::set<kafka::Uuid> x_purged;

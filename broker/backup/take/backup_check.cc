@@ -72,6 +72,7 @@ Job<> BackupCheck::keep_checking() {
         }
         x_due.reset();
         const Status checked = co_await check();
+        x_chain.set_checked(std::nullopt);
         if (checked || checked.error().code != Errc::conflict) {
             x_failure = checked ? "" : "the backup cannot be verified: " + checked.error().message;
         }
@@ -87,6 +88,7 @@ Job<> BackupCheck::check() {
     CO_TRY(co_await x_chain.check_latest());
     CO_TRY(co_await x_backup.mark());
     const Shared<archive::Cut> newest = x_chain.last();
+    x_chain.set_checked(newest->name.number);
     x_partition_weight = weight_of_partitions(*newest);
     x_pass_began_ms = x_audit.is_within_pass() ? x_pass_began_ms : began_ms;
     std::set<std::string> origins;

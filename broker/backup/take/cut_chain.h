@@ -36,6 +36,10 @@ class CutChain {
     // Whether check_latest has missed the last cut in the bucket since this was last called.
     bool take_loss() { return std::exchange(x_has_lost_last, false); }
 
+    // The window does not pass a cut while it is being checked, or a slow check would never end.
+    void set_checked(std::optional<std::int64_t> number) { x_checked = number; }
+    bool would_pass_check(std::int64_t first) const { return x_checked && first > *x_checked; }
+
     // Makes the next controller accept all cuts in the bucket, and go on from none of them.
     // Returns the highest leader epoch that the last of them knows.
     static Job<std::int32_t> begin_anew(ControlContext& context, archive::Backup backup);
@@ -56,6 +60,7 @@ class CutChain {
     Shared<archive::Cut> x_last;
     std::optional<archive::CutName> x_last_whole;
     std::map<std::string, Instant> x_warnings;
+    std::optional<std::int64_t> x_checked;
     bool x_has_lost_last = false;
     bool x_is_open = false;
     bool x_is_in_doubt = true;  // also before this controller's first cut, and after a failed write

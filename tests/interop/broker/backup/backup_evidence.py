@@ -13,6 +13,7 @@ import sys
 from harness.clients.aged_router import Fault
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
+from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
 
@@ -266,8 +267,16 @@ def no_bucket(rig):
     rig.checks.equal("a corrected bucket is used", await_green(backups)["has_written"], 1)
 
 
+def bucket_rule(rig):
+    store = rig.stack.enter_context(Minio(rig.folder / "store"))
+    rule = {"ID": "tidy", "Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 30}}
+    store.s3.put_bucket_lifecycle_configuration(Bucket=store.bucket, LifecycleConfiguration={"Rules": [rule]})
+    found = await_green(backed_up(rig, store)[1])
+    rig.checks.check("a rule that expires objects is named", "tidy" in str(found["bucket_rules"]) and found["warnings"], found)
+
+
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
-         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket]
+         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket, bucket_rule]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
