@@ -115,8 +115,10 @@ Job<> WindowKeeper::collect() {
                   [&](const auto& cut) { return cut.number > order.newest->name.number; });
     const Instant now = x_context.broker.loop().now();
     if (const auto start = due_window_start()) {
-        order.oldest = archive::choose_oldest_kept(order.cuts, order.newest->header, *start,
-                                                   x_context.broker.now_ms());
+        const auto end = std::ranges::find_if(
+            order.cuts, [this](const auto& cut) { return x_chain.would_pass_check(cut.number); });
+        order.oldest = archive::choose_oldest_kept({order.cuts.begin(), end}, order.newest->header,
+                                                   *start, x_context.broker.now_ms());
     }
     order.blanks = !x_blanked_at ||
                    to_millis(now - *x_blanked_at) >= x_longest_window_ms / kCollectionsPerWindow;
