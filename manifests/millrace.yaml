@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 ---
 # The operator stores its key here at its first start. Ensembles authenticate it by that key, so the Secret outlives the release.
 apiVersion: v1
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -130,6 +130,10 @@ spec:
               bucket:
                 description: "The object store for spec.backup and spec.restoreFrom."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -138,15 +142,53 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - endpoint
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -158,13 +200,37 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     required:
                     - secretName
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    required:
+                    - url
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -185,12 +251,12 @@ spec:
                     - secretName
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -635,7 +701,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               restoreFrom:
-                description: "The backup in spec.bucket from which a new ensemble starts. It has no effect on an ensemble that has data, and can be removed afterwards."
+                description: "The backup in spec.bucket from which a new ensemble starts. It can be removed afterwards. With other data, the ensemble reports Stalled."
                 properties:
                   key:
                     description: "The key of the backup that is restored. Defaults to spec.backup.key."
@@ -899,6 +965,11 @@ spec:
                     format: date-time
                     maxLength: 253
                     type: string
+                  keyChangedAt:
+                    description: "The time of the last change of the key. A restore to an earlier time needs the former key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
                   lastSnapshotTime:
                     description: "The time of the newest snapshot."
                     format: date-time
@@ -954,7 +1025,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -1006,6 +1077,10 @@ spec:
                     type: string
                   problem:
                     description: "Why the restore has failed or was ignored, or what it waits for."
+                    maxLength: 1000
+                    type: string
+                  request:
+                    description: "The spec.restoreFrom that was carried out on this data, in short."
                     maxLength: 1000
                     type: string
                   source:
@@ -1282,6 +1357,10 @@ spec:
               bucket:
                 description: "The object store for tiered topics and for the backup. With it, topics can set remote.storage.enable. It cannot be moved or removed while it is in use."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -1290,15 +1369,53 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - endpoint
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -1310,13 +1427,37 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     required:
                     - secretName
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    required:
+                    - url
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -1337,12 +1478,12 @@ spec:
                     - secretName
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -2318,7 +2459,7 @@ spec:
                 - message: "plaintext needs allowAnonymous: passwords are taken only over TLS"
                   rule: "!has(self.plaintext) || !self.plaintext || (has(self.allowAnonymous) && self.allowAnonymous)"
               restoreFrom:
-                description: "The backup in spec.bucket from which a new cluster starts. It has no effect on a cluster that has data, and can be removed afterwards."
+                description: "The backup in spec.bucket from which a new cluster starts. It can be removed afterwards. With other data, the cluster reports Stalled."
                 properties:
                   allowPartial:
                     description: "Whether a cut that has missed partitions may be restored. Defaults to false."
@@ -2338,6 +2479,13 @@ spec:
                     format: int64
                     minimum: 0
                     type: integer
+                  excludeTopics:
+                    description: "The names of topics that are not restored."
+                    items:
+                      maxLength: 253
+                      type: string
+                    maxItems: 1024
+                    type: array
                   key:
                     description: "The key of the backup that is restored. Defaults to spec.backup.key."
                     properties:
@@ -2356,12 +2504,21 @@ spec:
                   quickCheck:
                     description: "Whether only the names and sizes of the objects are checked before the restore begins, and not their contents. Defaults to false."
                     type: boolean
+                  readOnly:
+                    description: "Whether the restore writes nothing to the backup, and copies tiered segments in place of pinning them. Defaults to false."
+                    type: boolean
+                  skipDamaged:
+                    description: "Whether the records of damaged objects are left out. Defaults to false."
+                    type: boolean
                   time:
                     description: "The time to go back to, in UTC and whole seconds, such as 2026-01-31T12:00:00Z. If unset, the latest state is restored."
                     format: date-time
                     maxLength: 253
                     pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$"
                     type: string
+                  withoutKey:
+                    description: "Whether all that the backup's key encrypts is left out, such as users and ACLs, so that any key is accepted. Defaults to false."
+                    type: boolean
                 required:
                 - clusterId
                 type: object
@@ -2546,6 +2703,15 @@ spec:
                     format: date-time
                     maxLength: 253
                     type: string
+                  keyChangedAt:
+                    description: "The time of the last change of the key. A restore to an earlier time needs the former key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  keyFingerprint:
+                    description: "The fingerprint of the present key."
+                    maxLength: 253
+                    type: string
                   lastCut:
                     description: "The number of the last cut that has missed no partition."
                     format: int64
@@ -2553,6 +2719,38 @@ spec:
                     type: integer
                   lastCutTime:
                     description: "The time of that cut."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  restorableFrom:
+                    description: "The earliest time that the controller has found restorable with the present key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  restorableUntil:
+                    description: "The latest such time."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  seal:
+                    description: "The last cut of a cluster that stops."
+                    properties:
+                      askedAt:
+                        description: "When the brokers were last asked to refuse writes."
+                        format: date-time
+                        maxLength: 253
+                        type: string
+                      outcome:
+                        description: "Whether the backup has all records, or why not."
+                        maxLength: 1000
+                        type: string
+                      ticket:
+                        description: "The ticket of that request, while it runs."
+                        maxLength: 253
+                        type: string
+                    type: object
+                  verifiedAt:
+                    description: "The time of the last check that the backup has passed."
                     format: date-time
                     maxLength: 253
                     type: string
@@ -2576,6 +2774,10 @@ spec:
               bucket:
                 description: "The last accepted spec.bucket. Brokers keep it while a change is refused."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -2584,15 +2786,50 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -2604,11 +2841,33 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -2627,12 +2886,12 @@ spec:
                         type: string
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -2694,7 +2953,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -2822,12 +3081,16 @@ spec:
                     maxLength: 1000
                     type: string
                   report:
-                    description: "What was restored and aborted, and what clients should do."
+                    description: "The plan of the restore, what was aborted, and what clients should do."
                     items:
                       maxLength: 1000
                       type: string
                     maxItems: 32
                     type: array
+                  request:
+                    description: "The spec.restoreFrom that was carried out on this data, in short."
+                    maxLength: 1000
+                    type: string
                   secondsLeft:
                     description: "The estimated time left. It is absent if unknown."
                     format: int64
@@ -3481,7 +3744,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -3691,7 +3954,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -3934,7 +4197,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4197,7 +4460,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4645,7 +4908,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4930,7 +5193,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -5260,7 +5523,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -5312,7 +5575,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 rules:
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers, kafkaschemas, clusterlinks]
@@ -5385,7 +5648,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 rules:
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
@@ -5411,7 +5674,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 rules:
 - apiGroups: [""]
   resources: [nodes]
@@ -5430,7 +5693,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5447,7 +5710,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5463,7 +5726,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5482,7 +5745,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5501,7 +5764,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5522,7 +5785,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -5549,7 +5812,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5570,7 +5833,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 spec:
   selector:
     app.kubernetes.io/name: millrace-operator
@@ -5590,7 +5853,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 spec:
   replicas: 1
   selector:
@@ -5604,7 +5867,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
-        app.kubernetes.io/version: 0.4.0
+        app.kubernetes.io/version: 0.5.0
     spec:
       serviceAccountName: millrace
       securityContext:
@@ -5616,7 +5879,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: operator
-        image: ghcr.io/millrace/millrace:0.4.0
+        image: ghcr.io/millrace/millrace:0.5.0
         imagePullPolicy: IfNotPresent
         command: [millrace-operator]
         resources:
@@ -5636,7 +5899,7 @@ spec:
         - --lease=millrace-operator
         env:
         - name: MILLRACE_IMAGE
-          value: ghcr.io/millrace/millrace:0.4.0
+          value: ghcr.io/millrace/millrace:0.5.0
         - name: POD_NAME
           valueFrom:
             fieldRef:

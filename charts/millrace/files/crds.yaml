@@ -97,6 +97,10 @@ spec:
               bucket:
                 description: "The object store for spec.backup and spec.restoreFrom."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -105,15 +109,53 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - endpoint
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -125,13 +167,37 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     required:
                     - secretName
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    required:
+                    - url
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -152,12 +218,12 @@ spec:
                     - secretName
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -602,7 +668,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               restoreFrom:
-                description: "The backup in spec.bucket from which a new ensemble starts. It has no effect on an ensemble that has data, and can be removed afterwards."
+                description: "The backup in spec.bucket from which a new ensemble starts. It can be removed afterwards. With other data, the ensemble reports Stalled."
                 properties:
                   key:
                     description: "The key of the backup that is restored. Defaults to spec.backup.key."
@@ -866,6 +932,11 @@ spec:
                     format: date-time
                     maxLength: 253
                     type: string
+                  keyChangedAt:
+                    description: "The time of the last change of the key. A restore to an earlier time needs the former key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
                   lastSnapshotTime:
                     description: "The time of the newest snapshot."
                     format: date-time
@@ -921,7 +992,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -973,6 +1044,10 @@ spec:
                     type: string
                   problem:
                     description: "Why the restore has failed or was ignored, or what it waits for."
+                    maxLength: 1000
+                    type: string
+                  request:
+                    description: "The spec.restoreFrom that was carried out on this data, in short."
                     maxLength: 1000
                     type: string
                   source:
@@ -1249,6 +1324,10 @@ spec:
               bucket:
                 description: "The object store for tiered topics and for the backup. With it, topics can set remote.storage.enable. It cannot be moved or removed while it is in use."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -1257,15 +1336,53 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - endpoint
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -1277,13 +1394,37 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     required:
                     - secretName
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    required:
+                    - url
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -1304,12 +1445,12 @@ spec:
                     - secretName
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -2285,7 +2426,7 @@ spec:
                 - message: "plaintext needs allowAnonymous: passwords are taken only over TLS"
                   rule: "!has(self.plaintext) || !self.plaintext || (has(self.allowAnonymous) && self.allowAnonymous)"
               restoreFrom:
-                description: "The backup in spec.bucket from which a new cluster starts. It has no effect on a cluster that has data, and can be removed afterwards."
+                description: "The backup in spec.bucket from which a new cluster starts. It can be removed afterwards. With other data, the cluster reports Stalled."
                 properties:
                   allowPartial:
                     description: "Whether a cut that has missed partitions may be restored. Defaults to false."
@@ -2305,6 +2446,13 @@ spec:
                     format: int64
                     minimum: 0
                     type: integer
+                  excludeTopics:
+                    description: "The names of topics that are not restored."
+                    items:
+                      maxLength: 253
+                      type: string
+                    maxItems: 1024
+                    type: array
                   key:
                     description: "The key of the backup that is restored. Defaults to spec.backup.key."
                     properties:
@@ -2323,12 +2471,21 @@ spec:
                   quickCheck:
                     description: "Whether only the names and sizes of the objects are checked before the restore begins, and not their contents. Defaults to false."
                     type: boolean
+                  readOnly:
+                    description: "Whether the restore writes nothing to the backup, and copies tiered segments in place of pinning them. Defaults to false."
+                    type: boolean
+                  skipDamaged:
+                    description: "Whether the records of damaged objects are left out. Defaults to false."
+                    type: boolean
                   time:
                     description: "The time to go back to, in UTC and whole seconds, such as 2026-01-31T12:00:00Z. If unset, the latest state is restored."
                     format: date-time
                     maxLength: 253
                     pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$"
                     type: string
+                  withoutKey:
+                    description: "Whether all that the backup's key encrypts is left out, such as users and ACLs, so that any key is accepted. Defaults to false."
+                    type: boolean
                 required:
                 - clusterId
                 type: object
@@ -2513,6 +2670,15 @@ spec:
                     format: date-time
                     maxLength: 253
                     type: string
+                  keyChangedAt:
+                    description: "The time of the last change of the key. A restore to an earlier time needs the former key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  keyFingerprint:
+                    description: "The fingerprint of the present key."
+                    maxLength: 253
+                    type: string
                   lastCut:
                     description: "The number of the last cut that has missed no partition."
                     format: int64
@@ -2520,6 +2686,38 @@ spec:
                     type: integer
                   lastCutTime:
                     description: "The time of that cut."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  restorableFrom:
+                    description: "The earliest time that the controller has found restorable with the present key."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  restorableUntil:
+                    description: "The latest such time."
+                    format: date-time
+                    maxLength: 253
+                    type: string
+                  seal:
+                    description: "The last cut of a cluster that stops."
+                    properties:
+                      askedAt:
+                        description: "When the brokers were last asked to refuse writes."
+                        format: date-time
+                        maxLength: 253
+                        type: string
+                      outcome:
+                        description: "Whether the backup has all records, or why not."
+                        maxLength: 1000
+                        type: string
+                      ticket:
+                        description: "The ticket of that request, while it runs."
+                        maxLength: 253
+                        type: string
+                    type: object
+                  verifiedAt:
+                    description: "The time of the last check that the backup has passed."
                     format: date-time
                     maxLength: 253
                     type: string
@@ -2543,6 +2741,10 @@ spec:
               bucket:
                 description: "The last accepted spec.bucket. Brokers keep it while a change is refused."
                 properties:
+                  azureAccount:
+                    description: "The storage account of an az:// url."
+                    maxLength: 253
+                    type: string
                   checksum:
                     description: "The checksum that the store verifies for each upload: crc32c (the default) or md5."
                     enum:
@@ -2551,15 +2753,50 @@ spec:
                     maxLength: 253
                     type: string
                   endpoint:
-                    description: "The http or https URL of the S3 service. It has no default."
+                    description: "The http or https URL of the store. It has no default."
                     maxLength: 253
-                    pattern: "^https?://[^/@ ]+/?$"
+                    pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
                     type: string
+                  identity:
+                    description: "Credentials that the cloud gives to the servers' pods."
+                    properties:
+                      clientId:
+                        description: "The client ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      endpoint:
+                        description: "The http or https URL of the service that issues the credentials."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+(/[^@?# ]*)?$"
+                        type: string
+                      serviceAccountName:
+                        description: "The service account of the servers' pods. All types but EC2 need it."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      tenantId:
+                        description: "The tenant ID, for the type Azure."
+                        maxLength: 253
+                        type: string
+                      type:
+                        description: "EKS for EKS Pod Identity, EC2 for the role of the machine, and GKE or Azure for their workload identities."
+                        enum:
+                        - EKS
+                        - EC2
+                        - GKE
+                        - Azure
+                        maxLength: 253
+                        type: string
+                    type: object
                   keys:
-                    description: "Static keys from a Secret. The servers take new keys without a restart. Set either keys or webIdentity."
+                    description: "Static keys from a Secret. The servers take new keys without a restart. Set one of keys, webIdentity and identity."
                     properties:
                       accessKeyId:
                         description: "The key in the Secret that contains the access key ID. Defaults to AWS_ACCESS_KEY_ID."
+                        maxLength: 253
+                        type: string
+                      accountKey:
+                        description: "The key in the Secret that contains the key of azureAccount. Defaults to AZURE_STORAGE_KEY."
                         maxLength: 253
                         type: string
                       secretAccessKey:
@@ -2571,11 +2808,33 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
+                      sessionToken:
+                        description: "The key in the Secret that contains the token of temporary keys. Defaults to AWS_SESSION_TOKEN, if the Secret has it."
+                        maxLength: 253
+                        type: string
                     type: object
+                  kmsKeyId:
+                    description: "The KMS key with which an s3:// store encrypts the objects."
+                    maxLength: 1024
+                    type: string
                   pathStyle:
                     default: true
                     description: "Whether the name of the bucket is a part of the path, and not of the host name. Defaults to true."
                     type: boolean
+                  proxy:
+                    description: "An HTTP proxy through which the servers reach the store."
+                    properties:
+                      secretName:
+                        description: "The name of a Secret with the keys username and password, if the proxy requires authentication."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      url:
+                        description: "The proxy, as http://HOST:PORT."
+                        maxLength: 253
+                        pattern: "^https?://[^/@ ]+/?$"
+                        type: string
+                    type: object
                   region:
                     description: "The region that requests are signed for. Defaults to us-east-1."
                     maxLength: 253
@@ -2594,12 +2853,12 @@ spec:
                         type: string
                     type: object
                   url:
-                    description: "The bucket, as s3://BUCKET/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
+                    description: "The bucket, as s3://BUCKET/PREFIX or az://CONTAINER/PREFIX. With file:///DIRECTORY it is a directory that every podTemplate mounts, and no other field is set."
                     maxLength: 1024
-                    pattern: "^(s3://[^/@: ]+(/.*)?|file:///.+)$"
+                    pattern: "^((s3|az)://[^/@: ]+(/.*)?|file:///.+)$"
                     type: string
                   webIdentity:
-                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com. Set either keys or webIdentity."
+                    description: "A role that the servers assume with a token of a service account, for the audience sts.amazonaws.com."
                     properties:
                       roleArn:
                         description: "The ARN of the role."
@@ -2661,7 +2920,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -2789,12 +3048,16 @@ spec:
                     maxLength: 1000
                     type: string
                   report:
-                    description: "What was restored and aborted, and what clients should do."
+                    description: "The plan of the restore, what was aborted, and what clients should do."
                     items:
                       maxLength: 1000
                       type: string
                     maxItems: 32
                     type: array
+                  request:
+                    description: "The spec.restoreFrom that was carried out on this data, in short."
+                    maxLength: 1000
+                    type: string
                   secondsLeft:
                     description: "The estimated time left. It is absent if unknown."
                     format: int64
@@ -3448,7 +3711,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -3658,7 +3921,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -3901,7 +4164,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4164,7 +4427,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4612,7 +4875,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -4897,7 +5160,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -5227,7 +5490,7 @@ spec:
                   required:
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
