@@ -64,8 +64,7 @@ void Catalog::raise_start(std::int64_t offset, std::string why) const {
     if (offset > before) {
         (void)held->delete_records_before(offset);
     }
-    if (const std::int64_t start = held->log().log_start_offset();
-        start > before && held->leads()) {
+    if (const std::int64_t start = held->log().log_start_offset(); start > before) {
         emit(kDeleted, "tiered records are deleted",
              fmt::format("offsets {} to {}", before, start - 1), std::move(why));
     }

@@ -64,7 +64,7 @@ class Catalog {
     Result<log::PartitionLog*> log() const;
     // Runs work on a read thread of the log, and must own all that it uses.
     Future<> look_up(const log::LookUpRange& range, log::LookUpWork work) const;
-    // Raises the start of the log, as far as its high watermark allows. A leader tells why.
+    // Raises the start of the log, as far as its high watermark allows, and tells why.
     void raise_start(std::int64_t offset,
                      std::string why = "an earlier leader has deleted them from the bucket") const;
     void emit(const events::Kind& kind, std::string what, std::string detail,
