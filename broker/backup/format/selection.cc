@@ -7,6 +7,7 @@
 #include <ranges>
 
 #include "broker/backup/format/catalogue.h"
+#include "broker/backup/format/cut_draft.h"
 #include "lib/kafka/backup_terms.h"
 #include "lib/kafka/topic_name.h"
 
@@ -68,12 +69,10 @@ class CutSelector {
         : x_backup(backup), x_command(command) {}
 
     Job<Selection> run(Currency own) {
+        const Currency stored = CO_TRY(co_await read_currency(x_backup));
         x_found.cuts = CO_TRY(co_await x_backup.list_kept());
         const std::vector<CutName>& cuts = x_found.cuts;
-        x_current = own;
-        if (is_by_time() && !std::ranges::binary_search(cuts, own.cut)) {
-            x_current = CO_TRY(co_await read_currency(x_backup));
-        }
+        x_current = std::ranges::binary_search(cuts, own.cut) ? own : stored;
         WantedCut wanted{x_command.cut, x_command.time_ms, true,
                          !cuts.empty() && cuts.back() == x_current.cut ? x_current.until_ms : -1};
         const CutName latest = CO_TRY(choose_cut(cuts, wanted));
@@ -93,7 +92,8 @@ class CutSelector {
         if (x_found.cut != x_latest) {
             CO_TRY(co_await check_later_cuts());
         }
-        if (is_by_time() && x_latest == latest) {
+        if (x_latest == latest) {
+            CO_TRY(check_none_vanished());
             CO_TRY(co_await check_span());
         }
         x_found.content = x_loaded[x_found.cut];
@@ -110,6 +110,20 @@ class CutSelector {
         }
         x_found.notes.push_back("A restore would be refused: " + why + ".");
         return {};
+    }
+
+    // The currency was read before the listing, so its cut had been stored by then.
+    Status check_none_vanished() {
+        if (!wants_latest() || x_current.cut.number <= x_latest.number ||
+            x_current.cut.time_ms <= x_latest.time_ms) {
+            return {};
+        }
+        const std::string loss = x_current.cut.describe() + " was stored, but is missing";
+        x_found.notes.push_back("The later " + loss + ".");
+        return x_command.allows_partial
+                   ? Status()
+                   : object(fmt::format("{}. --cut {} or --allow-partial takes an earlier state",
+                                        loss, x_found.cut.number));
     }
 
     // The error for a damaged cut names an earlier one to try.
@@ -215,9 +229,18 @@ class CutSelector {
             co_return is_damage(second.error()) ? Result<bool>(first.has_value())
                                                 : fail(second.error());
         }
+        const Cut& after = **second;
         const kafka::Uuid& id = x_found.topic_id;
-        co_return has_more(**second, **first, id) ||
-            (!id.is_zero() && !(*second)->topics.contains(id));
+        if (id.is_zero()) {
+            // Before format 12, each controller has written the metadata anew.
+            co_return is_by_time() && after.header.interval_ms >= 0 ? has_news(**first, after, {})
+                                                                    : has_more(after, **first, id);
+        }
+        // While a topic is being deleted it is incomplete, and its offsets are deleted too.
+        const kafka::Uuid groups = topic_named(after, kafka::kGroupTopic);
+        co_return !after.topics.contains(id) || has_more(after, **first, id) ||
+            (x_command.brings_offsets && !groups.is_zero() && after.topics.at(id)->is_complete() &&
+             has_more(after, **first, groups));
     }
 
     // The backup of a cluster whose brokers fail one by one ends with a few partial cuts. Whoever
@@ -227,7 +250,7 @@ class CutSelector {
         const bool loses = CO_TRY(co_await may_have_more(x_latest, x_found.cut));
         const std::string later = fmt::format(
             "cuts after {}, up to {}, are partial{}", x_found.cut.describe(), x_latest.describe(),
-            loses ? ", and have records or topics that it lacks"
+            loses ? ", and have changes that it lacks"
                   : ", and add no record, but may have deletions or other settings");
         const Shared<Cut>& chosen = x_loaded[x_found.cut];
         if (!loses ||
@@ -253,6 +276,9 @@ class CutSelector {
 
     // A cut stands for the time from its own until it was last seen to be current.
     Job<> check_span() {
+        if (!is_by_time()) {
+            co_return {};
+        }
         const std::int64_t time_ms = x_command.time_ms;
         const auto own = CO_TRY(co_await header_of(x_latest)).value_or(kafka::CutHeader());
         if (own.previous_until_ms >= time_ms && own.previous_until_ms > x_latest.time_ms &&
@@ -272,8 +298,14 @@ class CutSelector {
              header && header->previous_number == x_latest.number ? header->previous_until_ms
                                                                   : -1});
         const bool lacks_cuts = header && header->previous_number > x_latest.number;
-        if (time_ms - until <= 2 * interval_of(own) + kRoundDelayMs ||
-            (!lacks_cuts && !CO_TRY(co_await may_have_more(*next, x_latest)))) {
+        // The next cut may be partial, or from a wrong clock and earlier than the wanted time.
+        const CutName after =
+            *std::ranges::min_element(next, x_found.cuts.end(), {}, [time_ms](const CutName& cut) {
+                return std::tuple(cut.time_ms <= time_ms, !cut.is_whole,
+                                  cut.is_whole ? cut.time_ms : -cut.number);
+            });
+        if (time_ms - until <= (lacks_cuts ? 0 : 2 * interval_of(own) + kRoundDelayMs) ||
+            (!lacks_cuts && !CO_TRY(co_await may_have_more(after, x_latest)))) {
             co_return {};
         }
         if (header && header->interval_ms < 0) {
@@ -286,8 +318,8 @@ class CutSelector {
         co_return object(fmt::format(
             "no cut shows the state at {}: the backup has a gap from {} to {}, in which the "
             "cluster has changed. --cut {} takes the state before it, and --cut {} the one after it",
-            exact_time(time_ms), exact_time(until), exact_time(next->time_ms), x_latest.number,
-            next->number));
+            exact_time(time_ms), exact_time(until), exact_time(after.time_ms), x_latest.number,
+            after.number));
     }
 
     const Backup& x_backup;

@@ -179,6 +179,57 @@ def clock_behind(rig):
     rig.checks.equal("it has no later record", site.values("again-0"), ["good"])
 
 
+def time_of_a_wrong_clock(rig):
+    """The first cut after each jump has nothing new."""
+    site = rig.new_site(Directory(rig.folder / "bucket").properties(), 1, BACKUP)
+    clock, backups = WallClock(rig.folder, *site.brokers), Backups(site.start().router)
+    write_cuts(site, backups, place := site.create("events"), "early")
+    for seconds in -3600, 3600:
+        clock.put_off(seconds)
+        backups.wait(lambda found: abs(found["last_cut"]["time_ms"] - now_millis()) > 1_800_000, "a cut has the wrong time")
+        site.write(place, "meanwhile")
+        pass_time()
+        when = now_millis()
+        clock.put_off(0)
+        backups.wait(lambda found, when=when: 0 < found["last_cut"]["time_ms"] - when < 1_800_000, "a cut has the right time")
+        expect(rig, site, f"a time at which the clock was off by {seconds} s is refused", 1, ["--cut"],
+               "restore", "--topic=events", "--as=again", f"--time={when}")
+
+
+def gap_without_records(rig):
+    store, site, backups = original(rig)
+    site.commit("readers", place := site.create("events"), 0)
+    write_cuts(site, backups, place, "record")
+    target, _ = restore_target(rig, store)
+    for what, change, cluster, words in [
+            ("a setting", lambda: site.configure("events", {"retention.ms": "-1"}), target, []),
+            ("an offset", lambda: site.commit("readers", place, 1), site, ["--topic=events", "--as=again", "--with-offsets"])]:
+        site.restart("millrace.backup.enable=false")
+        change()
+        pass_time()
+        gap = now_millis()
+        site.restart("millrace.backup.enable=true")
+        backups.await_cut()
+        expect(rig, cluster, f"a gap in which {what} has changed is refused", 1, ["has a gap"], "restore", f"--time={gap}", *words)
+
+
+def vanished_cuts(rig):
+    store, site, backups = original(rig)
+    place, cuts = site.create("events"), []
+    for value in "abcd":
+        site.write(place, value)
+        cuts.append(backups.await_cut())
+    expect(rig, site, "the status leaves the name of the last cut in the bucket", 0, [], "status", "--wait")
+    site.kill()
+    target, _ = restore_target(rig, store)
+    for cut, words, text in (cuts[3], [], "is missing"), (cuts[1], [f"--time={cuts[1]['time_ms']}"], "has a gap"):
+        (key,) = [key for key in store.objects() if "/cuts/" in key and f"/{cut['number']:012}-" in key]
+        (store.folder / key).unlink()
+        expect(rig, target, f"no earlier cut is taken for cut {cut['number']}", 1, [text, "--cut"], "restore", *words)
+    expect(rig, target, "unless it is named", 0, [], "restore", f"--cut={cuts[0]['number']}")
+    rig.checks.equal("it has its records", target.values(place), ["a"])
+
+
 def wrong_topic_deleted(rig):
     _, site, backups = original(rig, 2)
     site.write(place := site.create("orders"), "tea", "milk", "bread")
@@ -316,8 +367,8 @@ def tiered_records_need_room(rig):
     expect(rig, target, "and a larger volume takes a whole copy", 0, [], *order, "--as=copy")
 
 
-PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, wrong_topic_deleted, cancelled_cluster,
-         without_secret, defaults, drills, other_buckets, tiered_records_need_room]
+PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, time_of_a_wrong_clock, gap_without_records,
+         vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room]
 
 if __name__ == "__main__":
     sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))
