@@ -191,8 +191,13 @@ Job<CommandTickets::Response> BackupControl::change_seal(bool seals, events::Ask
     }
     const auto cut = co_await last_cut(true);
     if (!cut) {
-        co_return fail(Errc::conflict,
-                       "there is no last cut with all records: " + cut.error().message);
+        co_return fail(
+            Errc::conflict,
+            fmt::format(
+                "there is no last cut with all records: {}{}", cut.error().message,
+                x_context.services.replicas.hold().is_sealed()
+                    ? ". Writes are refused for ten minutes, or until a restart or millrace backup unseal"
+                    : ""));
     }
     co_return CommandTickets::Response{
         .cut = *cut,

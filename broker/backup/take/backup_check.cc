@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/base/limited_log.h"
+
 namespace millrace::broker::backup {
 namespace {
 
@@ -30,6 +32,20 @@ std::int64_t weight_of_partitions(const archive::Cut& cut) {
         }
     }
     return weight;
+}
+
+// Empty unless somebody has taken this cluster for lost.
+std::string purge_problem(const ControlContext& context, const archive::Backup& backup,
+                          const std::set<kafka::Uuid>& purged) {
+    for (const kafka::Uuid& id : purged) {
+        if (const std::string* name = context.services.metadata.topic_name(id)) {
+            return fmt::format(
+                "the topic {} exists, but has been purged from the backup. Delete the topic, or "
+                "delete the object {}{} and run millrace backup verify",
+                *name, backup.keys().purged(), id.to_string());
+        }
+    }
+    return "";
 }
 
 }  // namespace
@@ -108,7 +124,13 @@ Job<> BackupCheck::check() {
         note_damage(*newest, report);
         co_return {};
     }
-    x_damage.clear();
+    const auto purged = CO_TRY(co_await x_backup.list_purged());
+    x_damage = purge_problem(x_context, x_backup, purged);
+    if (has_damage()) {
+        log_limited(LogLevel::error, "backup", x_context.broker.loop().now(), "{}", x_damage);
+        x_restorable.clear();
+        co_return {};
+    }
     x_passed_at = began;
     x_verified_at_ms = began_ms;
     x_all_read_at_ms = report.ends_pass ? x_pass_began_ms : x_all_read_at_ms;

@@ -142,7 +142,7 @@ Job<> WindowKeeper::collect() {
     if (result.oldest_kept && !result.reads_other_clusters && result.oldest_kept->is_whole) {
         CO_TRY(co_await release_origin(*result.oldest_kept));
     }
-    co_return check_not_purged(result.purged);
+    co_return {};
 }
 
 void WindowKeeper::report(const archive::Collection& result) const {
@@ -155,20 +155,6 @@ void WindowKeeper::report(const archive::Collection& result) const {
              fmt::format("of millrace.backup.retention.ms={}",
                          x_context.broker.settings().retention_ms)});
     }
-}
-
-// Somebody has taken this cluster for lost.
-Status WindowKeeper::check_not_purged(const std::set<kafka::Uuid>& purged) const {
-    for (const auto& [name, topic] : x_context.services.metadata.topics()) {
-        if (purged.contains(topic.id)) {
-            return fail(Errc::conflict,
-                        fmt::format("the topic {} exists, but has been purged from the backup. "
-                                    "Delete the topic, or delete the object {}{} and run millrace "
-                                    "backup verify",
-                                    name, x_backup.keys().purged(), topic.id.to_string()));
-        }
-    }
-    return {};
 }
 
 Job<> WindowKeeper::release_origin(archive::CutName oldest_kept) {

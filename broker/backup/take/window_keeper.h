@@ -34,7 +34,6 @@ class WindowKeeper {
     Duration delay() const;
     Job<> collect();
     void report(const archive::Collection& result) const;
-    Status check_not_purged(const std::set<kafka::Uuid>& purged) const;
     Job<> release_origin(archive::CutName oldest_kept);
     Job<> release_stray_pins(std::vector<archive::Pin> pins);
 

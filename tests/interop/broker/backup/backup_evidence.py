@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import os
 import shutil
+import subprocess
 import sys
 
 from harness.clients.aged_router import Fault
@@ -116,6 +117,28 @@ def tiered_loss(rig):
         rot(file)
     backups.wait(lambda found: found["is_unrestorable"] or found["missed_count"], "the status fails")
     rig.passed("what no disk has any more fails the status")
+
+
+def taken_for_lost(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "kept")
+    backups.await_cut()
+    subprocess.run([rig.binaries / "millrace", "backup", "purge", f"--url=file://{store.folder}", "--topic=events", "--cluster-is-gone", "--force"],
+                   timeout=120, check=True)
+    began = now_millis()
+    found = backups.wait(lambda found: (found["is_unrestorable"] or found["verified_at_ms"] > began) and found, "a check ends")
+    rig.checks.check("the next check fails if a living topic was purged", found["is_unrestorable"] and "purged" in found["problem"], found)
+    files(store, "/purged/")[0].unlink()
+    await_green(backups)
+    rig.checks.equal("without the mark it is uploaded again", restored(rig, store, place), ["kept"])
+
+
+def failed_seal(rig):
+    store, site, backups = begin(rig, settings=RARE_CUTS)
+    site.write(site.create("events"), "kept")
+    store.folder.rename(rig.folder / "away")
+    store.folder.write_text("no directory")
+    rig.checks.check("a seal without a cut says that writes stay refused", "unseal" in backups.refusal("seal") and backups.describe()["is_sealed"])
 
 
 def changed_key(rig):
@@ -276,7 +299,7 @@ def bucket_rule(rig):
 
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
-         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, no_bucket, bucket_rule]
+         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
