@@ -223,6 +223,10 @@ Result<kafka::CutDeparture> Eraser::choose_topic(const Catalogue& catalogue,
     if (!left.empty()) {
         return left.front();
     }
+    if (!living && named.size() > 1) {
+        living.error().message += ". To repeat the purge of the earlier topic, pass --topic " +
+                                  named[1].topic_id.to_string();
+    }
     TRY(living);
     if (!named.empty()) {
         return named.front();

@@ -150,6 +150,7 @@ def purge_of_a_reused_name(rig):
     rig.checks.check("the log has its beginning and its end", site.await_log("is being purged") and site.await_log("erased from all cuts"))
     site.create("reused")
     check_command(rig, "the living topic of that name is refused", site, ["purge", "--topic", "reused"], 1, "exists")
+    check_command(rig, "an interrupted purge can still be repeated", site, ["purge", "--topic", "reused"], 1, "earlier topic, pass --topic")
 
 
 def purge_across_a_new_beginning(rig):
