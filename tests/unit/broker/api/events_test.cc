@@ -102,6 +102,7 @@ TEST_CASE_METHOD(World, "A client without rights cannot write into the timeline 
     broker::acl::Authorizer authorizer({});
     broker::testing::NoAclStore store;
     broker::api::Authorization authorization{authorizer, store};
+    services->events = recorder.sink();
     const bool has_rights = GENERATE(false, true);
     services->authorization = has_rights ? nullptr : &authorization;
     REQUIRE(ask(kafka::ShareGroupHeartbeatRequest{.group_id = "queue"}, 1));

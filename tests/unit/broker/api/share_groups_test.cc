@@ -312,6 +312,7 @@ TEST_CASE("A former group coordinator does not go on deleting state") {
 
 TEST_CASE("A reset of a queue that its group coordinator cannot finish is not reported as done") {
     Sharing broker;
+    broker.services->events = broker.recorder.sink();
     const auto reset =
         broker.offer(kafka::AlterShareGroupOffsetsRequest{"q", {{"jobs", {{0, 3}}}}}, 0);
     broker.groups->resign(0, 1);
