@@ -2,9 +2,11 @@
 import concurrent.futures
 import contextlib
 import functools
+import random
 import re
 import shutil
 import statistics
+import struct
 import subprocess
 import time
 
@@ -17,7 +19,20 @@ from harness.servers.object_stores import Minio
 from harness.servers.tiered_site import Directory
 from harness.waiting import eventually
 from harness.zk_client import CREATE, GET, SET, Client, create, read, set_data
-from kafka_load import SECONDS, Connection, create_topics, metadata, produce, produce_frame, record_batch, serves
+from kafka_load import (
+    PRODUCE,
+    SECONDS,
+    Connection,
+    array,
+    create_topics,
+    frame,
+    metadata,
+    produce,
+    produce_frame,
+    record_batch,
+    serves,
+    string,
+)
 from link_loads import high_watermarks
 from processes import STOLEN
 from tier_loads import DELAY_SECONDS, GIB, MESSAGES, MIB, STEADY_BYTES_PER_SECOND, Tiered
@@ -36,7 +51,7 @@ RATE_TO_NONE = "rate with a backup, to none"
 SERVING_SECONDS = "from the order to the first records, s"
 IDLE_WRITES = "writes and deletions"
 COPIES = "bytes of the bucket, to those of the log"
-CUT_KILOBYTES = "mean of all cuts, kB"
+CUT_KILOBYTES = "all cuts, kB for a write to each partition"
 RESTORE_MEBIBYTES = "further memory to restore one topic, MiB"
 DEV_MEBIBYTES = "the most, MiB"
 
@@ -269,16 +284,23 @@ def slow_topic(options):
         yield {COPIES: max(copies)}
 
 
+def distinct_batches(topic):
+    """Equal batches would have equal checksums, which compress."""
+    batches = [record_batch(1, size=random.randrange(80, 180)) for _ in range(WIDTH)]
+    data = array([struct.pack(">ii", partition, len(batch)) + batch for partition, batch in enumerate(batches)])
+    return frame(PRODUCE, 7, struct.pack(">hhi", -1, 1, SECONDS * 1000) + array([string(topic) + data]))
+
+
 def large_cuts(options):
     """The broker restarts before the restore, so that it cannot reuse memory that it has freed."""
     while True:
         with contextlib.ExitStack() as stack:
             bed, store = on_directory(stack, options, 2000)
             topics = bed.wide("wide", 1000 if options.quick else 10_000)
-            streams, first = bed.streams(topics, 1, WIDTH, 1, size=130), bed.backups.await_cut()["number"]
+            rounds, first = 0, bed.backups.await_cut()["number"]
             while len(cuts := sorted(item for item in store.objects().items() if "/cuts/" in item[0])) < (12 if options.quick else 127):
-                produce(streams)
-                last = bed.backups.await_cut()["number"]
+                produce([(bed.first.port, [distinct_batches(topic) for topic in topics])], in_flight=5)
+                rounds, last = rounds + 1, bed.backups.await_cut()["number"]
             bed.stop(bed.first)
             bed.first.settings.append("millrace.backup.enable=false")
             bed.start_millis(topics)
@@ -289,7 +311,7 @@ def large_cuts(options):
             growth = bed.take_peak_rss_mib() - before
         yield {"largest cut of differences, kB": max(size for key, size in cuts if "-delta-" in key) / 1000,
                "largest full cut, kB": max(size for key, size in cuts if "-full-" in key) / 1000,
-               CUT_KILOBYTES: statistics.mean(size for _, size in cuts[first:]) / 1000, RESTORE_MEBIBYTES: growth}
+               CUT_KILOBYTES: sum(size for _, size in cuts[first:]) / rounds / 1000, RESTORE_MEBIBYTES: growth}
 
 
 @contextlib.contextmanager
