@@ -151,9 +151,12 @@ void CommitHistory::follow(const std::string& machine, broker::replica::Partitio
         line.ends[leader.high_watermark()] = x_world.now();
     }
     past.local_start = std::max(past.local_start, log.local_start_offset());
-    if (x_twin != nullptr && past.learned < log.local_start_offset()) {
+    // A leader that was behind has taken the records of its twin or its predecessor from the bucket.
+    if ((x_twin != nullptr || past.lines.size() > 1) && past.learned < log.local_start_offset()) {
         const Place place{leader.id().topic, leader.id().partition.value()};
-        const auto& uploaded = x_twin->x_partitions.at(place).lines.back().batches;
+        const auto& uploaded = x_twin != nullptr
+                                   ? x_twin->x_partitions.at(place).lines.back().batches
+                                   : past.lines.rbegin()[1].batches;
         line.batches.insert(uploaded.lower_bound(past.learned),
                             uploaded.lower_bound(log.local_start_offset()));
     }

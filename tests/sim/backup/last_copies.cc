@@ -102,7 +102,7 @@ void LastCopies::expect_in_backup(const Cluster& cluster, Instant time) {
         }
     }
     for (const auto& [key, bytes] : x_bucket.objects) {
-        if (key.contains("/cuts/")) {
+        if (key.contains("/cuts/") && !is_damaged(key)) {
             x_backed_up[key] = key;
         }
     }
