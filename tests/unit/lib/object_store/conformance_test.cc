@@ -102,16 +102,20 @@ TEST_CASE("A long listing has several pages", "[store]") {
     for (std::size_t i = 0; i < kRemovedAtOnceMax; ++i) {
         keys.push_back(fmt::format("a +/{}", i));
     }
-    rig->run(
-        [&] {
-            for (const std::string& key : keys) {
-                rig->store().put(key, shared("x"), [&written](const Status& status) {
-                    must(status);
-                    written += 1;
-                });
-            }
-        },
-        [&] { return written == keys.size(); });
+    // A write that waits too long for a connection fails, so a slow store must not get all at once.
+    constexpr std::size_t kAtOnce = 50;
+    for (std::size_t first = 0; first < keys.size(); first += kAtOnce) {
+        rig->run(
+            [&] {
+                for (std::size_t i = first; i < first + kAtOnce; ++i) {
+                    rig->store().put(keys[i], shared("x"), [&written](const Status& status) {
+                        must(status);
+                        written += 1;
+                    });
+                }
+            },
+            [&] { return written == first + kAtOnce; });
+    }
     must(rig->put("b/last", "x"));
     REQUIRE(must(rig->list("")).size() == keys.size() + 1);
     REQUIRE(rig->pages > 1);
