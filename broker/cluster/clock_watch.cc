@@ -9,16 +9,24 @@ namespace millrace::broker::server {
 namespace {
 
 constexpr std::string_view kClockPath = "/cluster/millrace_clock";
+constexpr std::string_view kDissentPath = "/cluster/millrace_clock_behind";
 constexpr Duration kClockReviewedEvery = 1s;
 constexpr Duration kClockComparedWhileHeld = 5s;
 constexpr Duration kClockComparedInDoubt = 60s;
-constexpr Duration kClockComparedEvery = std::chrono::hours(1);
+constexpr Duration kClockComparedEvery = std::chrono::minutes(30);  // within a hold
 constexpr std::int64_t kVouchedWithinMs = 60'000;
+constexpr std::int64_t kDissentMs = 300'000;  // the least difference, and how long it counts
 
 constexpr events::Kind kClockDoubted{"clock_doubted", "broker", LogLevel::warning,
                                      events::Weight::audit};
 constexpr events::Kind kClockTrusted{"clock_trusted", "broker", LogLevel::info,
                                      events::Weight::audit};
+
+std::optional<std::int64_t> millis_in(const Znodes::Node& node) {
+    constexpr std::int64_t kYear10000 = 253'402'300'800'000;
+    const auto millis = parse_integer<std::int64_t>(as_text(data_of(node)));
+    return millis >= 0 && millis < kYear10000 ? millis : std::nullopt;
+}
 
 }  // namespace
 
@@ -65,9 +73,7 @@ void ClockWatch::begin_comparison() {
 
 jobs::Job<> ClockWatch::compare() {
     const Znodes::Node before = CO_TRY(co_await x_znodes.get(std::string(kClockPath)));
-    constexpr std::int64_t kYear10000 = 253'402'300'800'000;
-    if (const auto agreed = parse_integer<std::int64_t>(as_text(data_of(before)));
-        agreed && *agreed >= 0 && *agreed < kYear10000) {
+    if (const auto agreed = millis_in(before)) {
         // With the present time, a person or another broker vouches for this clock.
         if (x_is_doubted && std::abs(x_loop.wall_now().millis - *agreed) < kVouchedWithinMs) {
             x_loop.clock_verdict().await_coordinators();
@@ -80,8 +86,18 @@ jobs::Job<> ClockWatch::compare() {
     if (!after) {
         co_return fail(Errc::not_found, std::string(kClockPath) + " was deleted meanwhile");
     }
-    x_loop.clock_verdict().hear(ClockVerdict::Witness::coordinators, {after->stat.mtime},
-                                x_loop.now());
+    // A broker may share a wrong clock with the coordinators, so those that are behind it say so.
+    // Only a broker with doubts of its own listens, or one slow clock would fill all disks.
+    WallTime heard{after->stat.mtime};
+    const Znodes::Node dissent = CO_TRY(co_await x_znodes.get(std::string(kDissentPath)));
+    if (const WallTime own = x_loop.wall_now(); own.millis < heard.millis - kDissentMs) {
+        (void)co_await x_znodes.write(
+            put(kDissentPath, dissent, to_bytes(std::to_string(own.millis))));
+    } else if (x_is_doubted && !x_loop.clock_doubt().empty() && millis_in(dissent) &&
+               std::abs(heard.millis - dissent->stat.mtime) < kDissentMs) {
+        heard.millis -= dissent->stat.mtime - *millis_in(dissent);
+    }
+    x_loop.clock_verdict().hear(ClockVerdict::Witness::coordinators, heard, x_loop.now());
     review();
     if (was_doubted && !x_is_doubted) {
         co_return co_await write(after);
