@@ -34,6 +34,11 @@ bool is_removed_on_nfs(std::string_view name) {
            name.find_first_not_of("0123456789abcdef", 4) == std::string_view::npos;
 }
 
+// The root of even an empty volume has lost+found, which only root may read.
+bool may_have_objects(const runtime::DirectoryEntry& entry) {
+    return entry.is_directory && entry.name != "lost+found";
+}
+
 Result<SharedBytes> read_exactly(runtime::File& file, Range range) {
     if (range.size == 0) {
         return SharedBytes();
@@ -109,7 +114,7 @@ Status ObjectFiles::check_mount() const {
         return {};
     }
     const auto entries = TRY(x_files.list(x_root));
-    if (std::ranges::any_of(entries, &runtime::DirectoryEntry::is_directory)) {
+    if (std::ranges::any_of(entries, may_have_objects)) {
         return {};
     }
     return fail(Errc::invalid_argument,
@@ -271,9 +276,7 @@ Status ObjectFiles::visit(const std::string& prefix, const std::string& from,
         }
     }
     for (const runtime::DirectoryEntry& entry : *entries) {
-        // The root of a volume has lost+found, which only root may read.
-        if (entry.is_directory && check_key(prefix + entry.name) &&
-            prefix + entry.name != "lost+found") {
+        if (may_have_objects(entry) && check_key(prefix + entry.name)) {
             TRY(visit(prefix + entry.name + "/", from, listing));
         }
     }

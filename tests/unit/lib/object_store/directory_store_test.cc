@@ -51,6 +51,10 @@ TEST_CASE("A mount point whose mount has gone is not an empty store") {
         fs::rename(rig.outside + "/away", rig.root);
         REQUIRE(must(rig.get("a/b")) == "x");
     }
+    SECTION("an empty volume takes its place") {
+        fs::create_directory(rig.root + "/lost+found");
+        must_fail(rig.put("a/d", "x"), Errc::invalid_argument, words);
+    }
     SECTION("it was emptied on purpose") {
         fs::create_directory(rig.root + "/.unfinished");
         must(rig.put("a/d", "x"));
