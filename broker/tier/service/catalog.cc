@@ -145,7 +145,11 @@ Job<Shared<bucket::Manifest>> Catalog::manifest() {
 }
 
 Job<LogInBucket> Catalog::find_log(std::int64_t needed_end) {
-    LogInBucket found{CO_TRY(co_await manifest())};
+    auto stored = co_await manifest();
+    if (is_lost(stored) && x_findings.salvaged != nullptr) {
+        stored = x_findings.salvaged;
+    }
+    LogInBucket found{CO_TRY(std::move(stored))};
     const log::PartitionLog& own = *CO_TRY(log());
     found.lineage = &bucket::best_lineage(*found.manifest, own.epochs(), own.log_end_offset());
     found.end = std::min(bucket::agreed_end(*found.lineage, own.epochs(), own.log_end_offset()),

@@ -28,6 +28,8 @@ struct SegmentRun {
 struct Findings {
     // The object at this offset cannot be repaired, and the disk has the records from there on.
     std::optional<std::int64_t> unusable_from = std::nullopt;
+    // The segments before a gap that keeps a lost manifest from being rebuilt. Readers get them.
+    Shared<bucket::Manifest> salvaged = nullptr;
     bool has_repaired = false;
     bool lacks_room = false;  // for the records that are to come back
 };

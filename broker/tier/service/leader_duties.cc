@@ -387,6 +387,12 @@ Job<> LeaderDuties::upload() {
     if (!next_upload(*CO_TRY(x_ledger.led_log()), x_ledger.manifest()->current)) {
         co_return {};
     }
+    if (const auto& misplaced = x_catalog.context().misplaced; !misplaced.empty()) {
+        co_return fail(
+            Errc::invalid_argument,
+            "nothing is uploaded while millrace.bucket.url may be wrong; see the problem of " +
+                misplaced.begin()->to_string());
+    }
     jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().copies.take());
     bucket::Manifest next = *x_ledger.manifest();
     keep_higher_start(next, *CO_TRY(x_ledger.led_log()));

@@ -70,12 +70,16 @@ Job<> Ledger::claim() {
     x_sweep_due =
         x_expects_orphans ? x_sweep_due : context.now() + time_between_sweeps(context.settings);
     const auto edit = [&](bucket::Head& head) -> Status {
-        TRY(led_log());
+        const log::PartitionLog& log = *TRY(led_log());
         if (head.owner != bucket::Stamp()) {
             expect_orphans();
         }
-        if (head.unchecked.epoch < 0 && TRY(x_catalog.partition())->was_held_for_bucket()) {
-            head.unchecked = {x_leader_epoch, TRY(led_log())->log_end_offset()};
+        // No leader waits for the bucket before there is a head.
+        if (head.owner == bucket::Stamp() && !log.has_remote_part() &&
+            log.config().mirror == log::MirrorRole::none) {
+            head.unchecked = {0, 0};
+        } else if (head.unchecked.epoch < 0 && TRY(x_catalog.partition())->was_held_for_bucket()) {
+            head.unchecked = {x_leader_epoch, log.log_end_offset()};
         }
         context.stamp_number =
             std::max({context.stamp_number, head.owner.number, head.committed.number});
@@ -83,6 +87,11 @@ Job<> Ledger::claim() {
         return bucket::take_over(head, x_owner);
     };
     co_return co_await x_catalog.update_head(edit);
+}
+
+void Ledger::forget_failure() {
+    x_catalog.context().misplaced.erase(x_catalog.key().id);
+    x_catalog.findings().salvaged = nullptr;
 }
 
 // The result has no stamp, because it is not stored yet.
@@ -115,15 +124,20 @@ Job<Shared<bucket::Manifest>> Ledger::rebuild_manifest(Error loss) {
                     loss.message);
         co_return std::make_shared<const bucket::Manifest>();
     }
+    const bool has_moved = !head.url.empty() && head.url != url;
+    if (rebuilt) {
+        x_catalog.findings().salvaged =
+            std::make_shared<const bucket::Manifest>(bucket::Manifest{.current = *rebuilt});
+    } else if (has_moved && !is_open()) {
+        x_catalog.context().misplaced.insert(x_catalog.key().id);
+    }
     co_return fail(
         Errc::not_found,
         fmt::format("{}, and the segments in {} end at offset {} and not at {}{}. Correct "
                     "millrace.bucket.url, restore the objects, or give the records up "
                     "with kafka-delete-records.sh",
                     loss.message, url, rebuilt ? rebuilt->end() : start, needed,
-                    head.url.empty() || head.url == url
-                        ? ""
-                        : fmt::format("; they were written to {}", head.url)));
+                    has_moved ? "; they were written to " + head.url : ""));
 }
 
 // A crash within a commit leaves a manifest that the head does not know. But a leader writes the head
@@ -239,6 +253,7 @@ Job<> Ledger::open() {
     CO_TRY(co_await x_catalog.context().writers.admit(x_leader_epoch));
     const jobs::Turns::Turn turn = CO_TRY(co_await x_catalog.context().errands.take());
     const auto found = CO_TRY(co_await find_manifest());
+    forget_failure();
     x_is_log_ahead = found->current.end() <= CO_TRY(led_log())->log_end_offset();
     const bucket::Head& head = *x_catalog.head();
     const bool is_nothing =

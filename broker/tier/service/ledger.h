@@ -16,7 +16,10 @@ class Ledger {
 
     Ledger(Catalog& catalog, std::int32_t leader_epoch)
         : x_catalog(catalog), x_leader_epoch(leader_epoch) {}
-    ~Ledger() { x_catalog.keep(nullptr); }
+    ~Ledger() {
+        x_catalog.keep(nullptr);
+        forget_failure();
+    }
     Ledger(const Ledger&) = delete;
     Ledger& operator=(const Ledger&) = delete;
 
@@ -56,6 +59,7 @@ class Ledger {
     const std::string& loss() const { return x_loss; }
 
  private:
+    void forget_failure();  // of rebuild_manifest
     Job<> claim();
     Job<> check_for_restore(bucket::Stamp latest);
     Job<Shared<bucket::Manifest>> prefer_own_history(Shared<bucket::Manifest> later);

@@ -54,6 +54,7 @@ Job<> ReplicaDuties::pass() {
     }
     x_catalog.findings().lacks_room = false;
     x_has_left = false;
+    x_given_up = {};
     x_room.reset();
     x_next_relief = x_catalog.context().now() + kReliefInterval;
     const Status repaired = co_await repair_objects();
@@ -201,11 +202,14 @@ Job<> ReplicaDuties::drop_secured() {
 Job<> ReplicaDuties::leave_bucket() {
     log::PartitionLog* log = CO_TRY(x_catalog.log());
     const bool deletes = log->config().deletes_on_disable && !log->config().has_remote_storage;
+    const auto due =
+        x_given_up.renew(deletes ? std::optional(log::kNoLimit) : std::nullopt,
+                         x_catalog.context().now(), x_catalog.context().settings.delete_delay);
     if (log->has_remote_part() && !deletes) {
         co_return with_context("cannot bring the records back", co_await bring_back_segment());
     }
     x_room.reset();
-    if (log->has_remote_part() && !log->config().is_retention_held) {
+    if (log->has_remote_part() && due && !log->config().is_retention_held) {
         x_catalog.raise_start(log->local_start_offset(),
                               "tiering was switched off with remote.log.delete.on.disable=true");
     }

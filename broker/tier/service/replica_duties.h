@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/tier/service/object_check.h"
+#include "lib/base/condemnation.h"
 
 namespace millrace::broker::log {
 class ReturnedSegment;
@@ -52,6 +53,7 @@ class ReplicaDuties {
     Instant x_next_relief{};                // of a disk that is short of room
     Instant x_next_roll{};  // old timestamps would otherwise close a segment in every pass
     Instant x_next_repair{};
+    Condemnation x_given_up;  // the remote part, by remote.log.delete.on.disable
     bool x_is_doubted = false;
     bool x_has_more_to_drop = false;
     bool x_has_left = false;  // the head has been told so, or there is none

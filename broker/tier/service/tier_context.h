@@ -39,6 +39,8 @@ struct TierContext {
     std::uint64_t reader_number = 0;
     // Segments that come back are written in order, on one lane for each log directory.
     std::map<runtime::ThreadGroup, runtime::DiskLane> lanes = {};
+    // Their leaders here find no object, and their heads name another URL.
+    std::set<kafka::TopicPartition> misplaced = {};
     runtime::Life life = {};
 
     Instant now() const { return runtime.loop.now(); }

@@ -158,7 +158,7 @@ class BrokerTier final : public TierService {
         return true;
     }
 
-    // A client waits for the answer, so the next tick comes early.
+    // Clients wait for a new leader, so the next tick comes early, but only once.
     bool awaits_bucket(const replica::Partition& partition) {
         const auto id = partition.log().topic_id();
         if (!id || !x_heads.topics().contains(*id) ||
@@ -171,10 +171,10 @@ class BrokerTier final : public TierService {
         }
         const auto known = x_partitions.find(partition.id());
         const bool waits = known == x_partitions.end() || known->second->awaits_bucket(partition);
-        if (waits && x_is_started && !std::exchange(x_is_hurried, true)) {
+        if (waits && x_is_started && !partition.was_held_for_bucket() &&
+            !std::exchange(x_is_hurried, true)) {
             x_runtime.loop.cancel(x_timer);
-            x_timer = x_runtime.loop.run_after(
-                partition.was_held_for_bucket() ? kTickEveryMin : 1ms, [this] { tick(); });
+            x_timer = x_runtime.loop.run_after(1ms, [this] { tick(); });
         }
         return waits;
     }

@@ -11,7 +11,8 @@ import sys
 from harness.servers.aged_processes import flip
 from harness.servers.rig import run_parts
 from harness.servers.sites import EARLIEST
-from harness.servers.tiered_site import KEYS, LATEST_TIERED, TIERED, Directory, end_hold, local_segments, remote_segments, wait
+from harness.servers.tiered_site import (KEYS, LATEST_TIERED, SMALL_SEGMENTS, TIERED, Directory, end_hold, local_segments,
+                                         remote_segments, wait)
 from harness.waiting import holds_within
 
 KEPT = {**TIERED, "local.retention.bytes": "-2"}
@@ -99,6 +100,26 @@ def restored_without_store(rig, has_expired=False):
 
 def restored_and_expired(rig):
     restored_without_store(rig, has_expired=True)
+
+
+def restored_from_before_tiering(rig):
+    """The bucket has only later offsets than the log, with the same leader epoch, so no record can be compared."""
+    site, store = rig.on_directory()
+    place = site.create("events", settings=SMALL_SEGMENTS)
+    copy_disks(site, site.folder, rig.folder / "copy")
+    site.start().configure("events", TIERED)
+    site.fill(place)
+    site.trim(place, site.await_remote(place) - 20)
+    wait(lambda: len(remote_segments(store, site.prefix(place))) <= 2, "the objects below the start go")
+    copy_disks(site, rig.folder / "copy", site.folder)
+    del site.ledger.records[place][:]
+    site.start().fill(place, 2)
+    site.configure("events", TIERED)
+    outcome = site.await_log("set aside there|never uploaded are lost")
+    assert site.offset(place, EARLIEST) == 0, outcome
+    end_hold(site)
+    assert_goes_on(site, place)
+    rig.passed("the records that were acknowledged after the restore stay")
 
 
 def cloned(rig):
@@ -293,6 +314,32 @@ def new_bucket(rig):
     rig.passed("what the disks have reaches the new bucket")
 
 
+def mistyped_url(rig):
+    site, store, place = filled(rig)
+    site.restart(*Directory(rig.folder / "mistyped").properties())
+    site.await_log(f"{place}: .*Correct millrace.bucket.url")
+    site.fill(later := site.create("later", settings=TIERED))
+    outcome = site.await_log(f"{later}.*(may be wrong|deleted from this disk)")
+    assert "may be wrong" in outcome, outcome
+    site.restart(*store.properties())
+    assert_goes_on(site, later)
+    rig.passed("no last copy goes to the wrong bucket")
+
+
+def bucket_goes_back(rig):
+    site, store, place = filled(rig)
+    site.stop()
+    earlier = shutil.copytree(store.folder, rig.folder / "earlier")
+    site.start().fill(place)
+    site.await_remote(place)
+    site.stop()
+    shutil.rmtree(store.folder)
+    earlier.rename(store.folder)
+    site.start().await_log(f"{place}: .*restore the objects")
+    found = site.router.until("the first records are read", lambda: site.router.fetch(("leader", place), place, 0, 1))
+    rig.checks.check("the records before the gap can be read before they are given up", found["records"])
+
+
 def lost_marker(rig):
     site, _, place = filled(rig)
     payer = site.producer("payer")
@@ -310,7 +357,7 @@ def lost_marker(rig):
 
 PARTS = [restored_disks, restored_epochs, restored_without_store, restored_and_expired, clone, clone_starts_first, lost_files,
          removed_segments, new_disk_without_settings, only_behind, spoiled_objects, large_object, found_by_listing, only_on_follower,
-         partly_deleted, bare_mount_point, new_bucket, lost_marker]
+         partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_copies", PARTS, sys.argv[1], sys.argv[2:]))

@@ -20,6 +20,7 @@ from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
 from harness.servers.sites import COMPACTED, EARLIEST, header_of, split_batches
 from harness.servers.tiered_site import EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS, TIERED, Directory, remote_segments, wait
+from harness.waiting import holds_within
 
 YEAR = 365 * 86_400
 CHECKS = ["log.retention.ms=604800000", "log.retention.check.interval.ms=50",
@@ -48,6 +49,11 @@ def await_retention(site, settings=SMALL_SEGMENTS):
 
 def await_trust(site):
     wait(lambda: "expiryHeld" not in status_of(site), "the clock is trusted")
+
+
+def confirm_jump(rig, site):
+    subprocess.run([rig.binaries / "zkCli.sh", "-server", site.coordinator.address, "set", "/cluster/millrace_clock",
+                    str(int(time.time() + YEAR) * 1000)], capture_output=True, check=True)
 
 
 def clock_without_bucket(rig):
@@ -107,9 +113,21 @@ def clock_of_whole_machine(rig):
     await_trust(site)
     site.assert_whole(remote)
     clock.put_off(YEAR)
-    subprocess.run([rig.binaries / "zkCli.sh", "-server", site.coordinator.address, "set", "/cluster/millrace_clock",
-                    str(int(time.time() + YEAR) * 1000)], capture_output=True, check=True)
+    confirm_jump(rig, site)
     wait(lambda: site.offset(remote, EARLIEST) > 0, "a jump that is confirmed counts")
+
+
+def clock_shared_with_coordinator(rig):
+    """Only the second broker knows better. The confirmation stands for the hour after which a jump is accepted."""
+    site = rig.new_site(Directory(rig.folder / "bucket").properties(), count=2, settings=CHECKS)
+    clock = WallClock(rig.folder, site.coordinator, site.brokers[0])
+    site.write(place := site.start().create("events"), "value")
+    site.brokers[1].stop()
+    clock.put_off(YEAR)
+    site.start().await_log("expiry by age is held", site.brokers[1])
+    confirm_jump(rig, site)
+    two_comparisons = 12
+    rig.checks.check("nothing expires", not holds_within(lambda: site.offset(place, EARLIEST) > 0, two_comparisons))
 
 
 def clock_and_health_of_store(rig):
@@ -160,6 +178,8 @@ def mistyped_retention(rig):
             assert site.offset(f"{name}-0", EARLIEST) == 0, f"{setting} has deleted records of {name}"
             site.assert_whole(f"{name}-0", *site.brokers)
         rig.passed(f"a {setting} that is corrected within the delay deletes nothing")
+    site.configure("remote", {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
+    rig.checks.check("remote.log.delete.on.disable waits too", not holds_within(lambda: site.offset("remote-0", EARLIEST) > 0, 1))
 
 
 def write_at(site, topic, millis):
@@ -256,7 +276,7 @@ def hanging_deletions(rig):
 
 
 PARTS = [clock_without_bucket, clock_of_whole_machine, clock_and_health_of_store, mistyped_retention, future_timestamp, search_on_disk,
-         many_partitions, hanging_deletions]
+         many_partitions, hanging_deletions, clock_shared_with_coordinator]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_expiry", PARTS, sys.argv[1], sys.argv[2:]))
