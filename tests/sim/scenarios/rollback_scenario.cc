@@ -22,10 +22,17 @@ class RollbackScenario : public StorageScenario {
     }
     bool allows_reassignment() const override { return false; }
     bool keeps_znodes() const override { return false; }
-    void plan(Duration) override { look_again(); }
+    void plan(Duration) override {
+        if (!x_world.situations().is_provoked(kLowerBrokerEpoch)) {
+            look_again();
+        }
+    }
     void heal() override { x_is_healed = true; }
     // A run with many faults may have had no chance before.
     void when_healed() override {
+        if (x_world.situations().is_provoked(kLowerBrokerEpoch)) {
+            lower_broker_epoch();
+        }
         for (int step = 0; step < kStepsAfterHealing && x_kafka.counts["restores"] == 0; ++step) {
             x_world.run_for(kStep);
             act();
@@ -51,6 +58,28 @@ class RollbackScenario : public StorageScenario {
         });
     }
 
+    // One broker registers long after the backup, and later gets the coordinator's answers late.
+    void lower_broker_epoch() {
+        const std::string broker = kStorageBrokers[0];
+        x_world.run_for(30s);
+        act();
+        for (int restarts = 0; restarts < 5; ++restarts) {
+            x_world.stop(broker);
+            x_world.run_for(5s);
+        }
+        x_world.run_for(15s);
+        if (x_backup == nullptr || partitions() != x_partitions || !have_all_written()) {
+            return;
+        }
+        restore(true);
+        for (const Instant end = x_world.now() + 20s; x_world.now() < end;) {
+            x_world.cut("coordinator", broker);
+            x_world.run_for(2ms);
+            x_world.heal("coordinator", broker);
+            x_world.run_for(1ms);
+        }
+    }
+
     // A topic that is newer than the backup needs the steps of the manual, so it renews the backup.
     void act() {
         const std::set<std::string> now = partitions();
@@ -66,7 +95,7 @@ class RollbackScenario : public StorageScenario {
                 x_last_write = std::max(x_last_write, remembered_write(broker));
             }
         } else if (have_all_written() && x_world.random().chance(0.2)) {
-            restore();
+            restore(false);
         }
     }
 
@@ -77,11 +106,11 @@ class RollbackScenario : public StorageScenario {
         });
     }
 
-    void restore() {
+    void restore(bool spares_brokers) {
         ++x_kafka.counts["restores"];
         restore_coordinator(x_world, *std::exchange(x_backup, nullptr));
         x_world.start("coordinator");
-        if (x_world.random().chance(0.3)) {
+        if (spares_brokers || x_world.random().chance(0.3)) {
             return;  // the brokers keep running
         }
         for (const std::string broker : kStorageBrokers) {

@@ -108,13 +108,13 @@ class RetentionScenario : public WatchedScenario {
     }
     void configure(ConfigSource& settings, MachineOptions& broker) override {
         WatchedScenario::configure(settings, broker);
-        const Retention retention = x_world.random().chance(0.6)
+        const Retention retention = !cuts_leader_off() && x_world.random().chance(0.6)
                                         ? Retention{.bytes = one_of(1'000, 10'000)}
                                         : Retention{.millis = 5'000};
         x_removals.set_retention(retention);
         set(settings, "log.retention.bytes", retention.bytes);
         set(settings, "log.retention.ms", retention.millis);
-        const bool has_backlog = x_world.random().chance(0.5);
+        const bool has_backlog = cuts_leader_off() || x_world.random().chance(0.5);
         const std::int64_t interval = has_backlog ? to_millis(kCheckIntervalMax) : 500;
         set(settings, "log.segment.bytes", has_backlog ? 300 : one_of(300, 2'000));
         set(settings, "log.initial.task.delay.ms", interval);
@@ -125,6 +125,12 @@ class RetentionScenario : public WatchedScenario {
     void plan(Duration) override {
         if (x_world.random().chance(0.5)) {
             add_client("admin", kafka_record_deleter(x_world, x_kafka));
+        }
+        if (cuts_leader_off()) {
+            for (const std::string other : {"coordinator", "broker-2", "broker-3"}) {
+                later(3s, [this, other] { x_world.cut("broker-1", other); });
+                later(16s, [this, other] { x_world.heal("broker-1", other); });
+            }
         }
     }
     void heal() override {
@@ -155,6 +161,8 @@ class RetentionScenario : public WatchedScenario {
     static constexpr Duration kCheckIntervalMax = 20s;
     static constexpr Duration kCheckTime = 400ms;  // until a check has renamed its files
 
+    // What it appends meanwhile expires before its first retention check, and is then truncated.
+    bool cuts_leader_off() { return x_world.situations().is_provoked(kExpiredTruncation); }
     std::int64_t start_of(const std::string& broker, std::int32_t partition) {
         const auto segments = segments_of_log(broker, partition);
         return segments.empty() ? -1 : segments.front().base_offset;
