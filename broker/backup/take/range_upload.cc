@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/backup/format/image_reader.h"
 #include "broker/backup/take/piece_writer.h"
 
 namespace millrace::broker::backup {
@@ -16,6 +17,11 @@ constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
 std::int64_t horizon_of(const log::PartitionLog& log) {
     return std::min(std::max(log.cleaned_to().value_or(0), log.compactions().highest_end),
                     log.high_watermark());
+}
+
+bool may_be_compacted(const log::PartitionLog& log) {
+    return log.config().cleanup_compact || horizon_of(log) > 0 ||
+           log.config().mirror != log::MirrorRole::none;
 }
 
 // The count begins anew when a log is opened, which need not change its leader epoch. It is therefore
@@ -54,6 +60,7 @@ class RangeUpload {
         return x_context.led(x_order.topic_id, x_order.index, x_order.leader_epoch);
     }
     Status pass_tiered(const replica::Partition& partition);
+    Job<> compare_tiered();
     Job<Chunk> read_next();
     Job<> upload_chunks();
     void limit_cleaner(log::PartitionLog& log, const log::CompactionWatch::Limit& before) const;
@@ -92,6 +99,33 @@ Status RangeUpload::pass_tiered(const replica::Partition& partition) {
     return {};
 }
 
+// Tiered segments replace the pieces, but a lone broker with another disk writes other records in the
+// same epoch. The cleaner's limit tells if the last piece was read since this log was opened.
+Job<> RangeUpload::compare_tiered() {
+    log::PartitionLog& log = CO_TRY(led())->log();
+    const std::int64_t end = x_order.from;
+    if (!x_order.has_last_crc || x_result.tier.end_offset < end || may_be_compacted(log) ||
+        log.compactions().limit.end_offset == end) {
+        co_return {};
+    }
+    const auto image = std::make_shared<archive::Image>();
+    image->end_offset = image->uploaded_end = end;
+    image->tier = x_result.tier;
+    const archive::Backup backup = CO_TRY(x_context.backup_of(x_context.services.cluster_id));
+    archive::ImageReader reader(backup, {x_order.topic_id, x_order.index}, image, end - 1);
+    const auto batch = co_await reader.next();
+    if (!batch) {
+        co_return archive::is_damage(batch.error()) ? Status() : fail(batch.error());
+    }
+    if (const auto header = log::parse_batch_header(batch->view());
+        !header || header->crc != x_order.last_crc) {
+        x_result.is_diverged = true;
+        x_result.common_epoch = INT32_MAX;
+        x_result.common_end = end - 1;
+    }
+    co_return {};
+}
+
 Job<Chunk> RangeUpload::read_next() {
     log::PartitionLog& log = CO_TRY(led())->log();
     const bool is_first = x_result.reached == x_order.from;
@@ -106,8 +140,7 @@ Job<Chunk> RangeUpload::read_next() {
               .last_crc =
                   is_first && x_order.has_last_crc ? std::optional(x_order.last_crc) : std::nullopt,
               .continues = is_first && x_order.has_last_epoch,
-              .may_be_compacted = log.config().cleanup_compact || horizon_of(log) > 0 ||
-                                  log.config().mirror != log::MirrorRole::none});
+              .may_be_compacted = may_be_compacted(log)});
     CO_TRY(led());
     co_return chunk;
 }
@@ -154,7 +187,7 @@ void RangeUpload::limit_cleaner(log::PartitionLog& log,
 }
 
 Job<UploadResult> RangeUpload::run() {
-    const auto partition = led();
+    auto partition = led();
     if (!partition) {
         co_return UploadResult{.problem = partition.error().message};
     }
@@ -163,6 +196,11 @@ Job<UploadResult> RangeUpload::run() {
     }
     if (const Status passed = x_order.is_rewrite ? Status() : pass_tiered(**partition); !passed) {
         co_return UploadResult{.problem = passed.error().message};
+    }
+    CO_TRY(co_await compare_tiered());
+    partition = led();
+    if (!partition) {
+        co_return UploadResult{.problem = partition.error().message};
     }
     if (x_result.is_diverged) {
         co_return x_result;

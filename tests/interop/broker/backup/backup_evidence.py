@@ -63,7 +63,8 @@ def idle_damage(rig):
     site.write(place := site.create("events"), "kept")
     backups.await_cut()
     rig.checks.equal("an intact backup has no warning", await_green(backups)["warnings"], [])
-    for part, spoil in [*itertools.product(("/packs/", "/metadata/", "/cuts/"), (rot, os.unlink)), ("backups/", os.unlink), ("", os.unlink)]:
+    for part, spoil in [*itertools.product(("/packs/", "/metadata/", "/cuts/"), (rot, os.unlink)),
+                        ("backups/", os.unlink), ("", os.unlink)]:
         for file in files(store, part):
             spoil(file)
         found = await_green(backups)
@@ -123,8 +124,8 @@ def taken_for_lost(rig):
     store, site, backups = begin(rig)
     site.write(place := site.create("events"), "kept")
     backups.await_cut()
-    subprocess.run([rig.binaries / "millrace", "backup", "purge", f"--url=file://{store.folder}", "--topic=events", "--cluster-is-gone", "--force"],
-                   timeout=120, check=True)
+    subprocess.run([rig.binaries / "millrace", "backup", "purge", f"--url=file://{store.folder}", "--topic=events",
+                    "--cluster-is-gone", "--force"], timeout=120, check=True)
     began = now_millis()
     found = backups.wait(lambda found: (found["is_unrestorable"] or found["verified_at_ms"] > began) and found, "a check ends")
     rig.checks.check("the next check fails if a living topic was purged", found["is_unrestorable"] and "purged" in found["problem"], found)
@@ -138,7 +139,8 @@ def failed_seal(rig):
     site.write(site.create("events"), "kept")
     store.folder.rename(rig.folder / "away")
     store.folder.write_text("no directory")
-    rig.checks.check("a seal without a cut says that writes stay refused", "unseal" in backups.refusal("seal") and backups.describe()["is_sealed"])
+    rig.checks.check("a seal without a cut says that writes stay refused",
+                     "unseal" in backups.refusal("seal") and backups.describe()["is_sealed"])
 
 
 def changed_key(rig):
@@ -153,7 +155,8 @@ def changed_key(rig):
     rig.checks.check("verify fails on an earlier cut", "the key is wrong" in str(backups.run("verify", cut=cut["number"])["faults"]))
     site.restart(former := f"millrace.backup.former.secrets=a-still-older-secret, {SECRET}")
     found = await_green(backups)
-    rig.checks.equal("the former secret brings it back", (found["restorable_from_ms"], found["warnings"]), (first["restorable_from_ms"], []))
+    rig.checks.equal("the former secret brings it back",
+                     (found["restorable_from_ms"], found["warnings"]), (first["restorable_from_ms"], []))
     rig.checks.equal("and restores", restored(rig, store, place, settings=[OTHER_SECRET, former], cut=cut["number"]), ["kept"])
 
 
@@ -192,6 +195,28 @@ def older_disk(rig, is_empty=False):
 
 def empty_disk(rig):
     older_disk(rig, is_empty=True)
+
+
+def empty_disk_with_tiering(rig):
+    store, site, backups = begin(rig)
+    site.fill(place := site.create("events", settings=TIERED), 2)
+    site.write(place, "only-in-the-backup")
+    site.await_remote(place)
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.folder / "broker-0/data")
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    site.fill(place, 4)
+    site.await_remote(place)
+    site.restart()
+    found = backups.wait(lambda found: (found["lost_partitions"] or found["whole_at_ms"] > found["last_cut"]["time_ms"] > 0) and found,
+                         "a round ends")
+    rig.checks.equal("it is noticed although other records are tiered at those offsets", found["lost_partitions"], 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place)[-1], "only-in-the-backup")
+    backups.run("resume")
+    backups.await_cut()
+    rig.checks.check("after resume it has those of the broker", restored(rig, store, place) == site.values(place))
 
 
 def running_clone(rig):
@@ -270,7 +295,8 @@ def stop_in_turn(rig):
     site.create("events", 3)
     places = site.places("events")
     rig.checks.check("a seal takes a whole cut", backups.run("seal")["cut"]["is_whole"] and backups.describe()["is_sealed"])
-    rig.checks.equal("and refuses writes", {site.send(place, [("key", "refused")], {NOT_ENOUGH_REPLICAS})["error_code"] for place in places},
+    rig.checks.equal("and refuses writes",
+                     {site.send(place, [("key", "refused")], {NOT_ENOUGH_REPLICAS})["error_code"] for place in places},
                      {NOT_ENOUGH_REPLICAS})
     backups.run("unseal")
     for place in places:
@@ -285,7 +311,8 @@ def no_bucket(rig):
     store.folder.rmdir()
     store.folder.write_text("no directory")
     site, backups = backed_up(rig, store)
-    rig.checks.equal("the status says that nothing was written", backups.wait(lambda found: found["problem"] and found, "a problem")["has_written"], 0)
+    rig.checks.equal("the status says that nothing was written",
+                     backups.wait(lambda found: found["problem"] and found, "a problem")["has_written"], 0)
     site.restart(*Directory(rig.folder / "corrected").properties())
     rig.checks.equal("a corrected bucket is used", await_green(backups)["has_written"], 1)
 
@@ -299,7 +326,8 @@ def bucket_rule(rig):
 
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
-         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule]
+         all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
+         empty_disk_with_tiering]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
