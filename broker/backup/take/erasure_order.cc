@@ -1,5 +1,7 @@
 #include "broker/backup/take/erasure_order.h"
 
+#include <algorithm>
+
 namespace millrace::broker::backup {
 namespace {
 
@@ -37,6 +39,16 @@ Job<kafka::RunBackupCommandResponse> erase_on_order(ControlContext& context,
         own.topics.insert(topic.id);
     }
     const bool is_purge = command.action == std::to_underlying(kafka::BackupAction::purge);
+    const auto has_adopted = [&](const kafka::RestoreOrder& order) {
+        return std::ranges::count(order.origins, command.source) > 0;
+    };
+    if (!is_purge && services.features.has(kafka::Feature::tier) &&
+        std::ranges::any_of(context.watch.value().restores, has_adopted)) {
+        co_return fail(
+            Errc::invalid_argument,
+            "this cluster, " + services.cluster_id +
+                ", may still read tiered records there. Wait until it releases its pin, or lower millrace.tier.version");
+    }
     const auto subject = is_purge ? events::of_topic(command.topic) : events::of_cluster("backup");
     std::string detail;
     own.on_begin = [&](const std::string& cluster_id) {

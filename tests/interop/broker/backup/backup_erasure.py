@@ -196,12 +196,14 @@ def lost_cluster(rig):
     check_command(rig, "a topic of the lost cluster is purged", target, [*purge, gone], 0, "erased")
     rig.checks.equal("no object has its records", holding(store, PRIVATE), [])
     objects = store.objects(source)
-    check_command(rig, "a pin keeps the backup", target, [*retire, gone], 1, target.cluster_id())
+    other, _ = restore_target(rig, store)
+    check_command(rig, "a pin keeps the backup", other, [*retire, gone], 1, target.cluster_id())
     rig.checks.equal("with all its objects", store.objects(source), objects)
     of_target.run("unpin", source=source, owner=target.cluster_id())
-    check_command(rig, "without the pin it is retired", target, [*retire, gone], 0, "retired")
+    check_command(rig, "a cluster does not retire its own tiered records", target, [*retire, gone], 1, "may still read")
+    check_command(rig, "without the pin it is retired", other, [*retire, gone], 0, "retired")
     rig.checks.equal("nothing of that cluster is left", [key for key in store.objects() if source in key], [])
-    rig.checks.check("the log names it", target.await_log(f"all cuts are deleted.*{source}"))
+    rig.checks.check("the log names it", other.await_log(f"all cuts are deleted.*{source}"))
 
 
 def own_backup(rig):
