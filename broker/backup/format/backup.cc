@@ -43,7 +43,13 @@ Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store) {
             co_return fail(read.error());
         }
         id = read.value_or(std::string(last_part(id)));
+        if (!read && is_damage(read.error())) {
+            const Backup named(store, id);
+            const auto cuts = CO_TRY(co_await named.list_cuts(named.keys().cuts()));
+            id = cuts.empty() ? "" : id;  // a stray file
+        }
     }
+    std::erase(ids, "");
     std::ranges::sort(ids);
     co_return ids;
 }

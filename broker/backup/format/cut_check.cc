@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kObjectsReadAtOnce = 6;
 constexpr std::size_t kSizesAskedAtOnce = 16;
 constexpr int kEarlierCutsTried = 40;
+// Beyond this, a restore does not wait to read segments that stay in the bucket.
+constexpr std::int64_t kThoroughCheckBytes = 1 << 30;
 
 std::unexpected<Error> wrong_size(const std::string& key, std::uint64_t size,
                                   std::uint64_t needed) {
@@ -221,14 +223,16 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
         } else if (found->second != segment.object_bytes()) {
             (void)note_tiered(wrong_size(key, found->second, segment.object_bytes()), wanted,
                               &segment, spoiled_from);
-        } else if (segment.end_offset == adopted_end) {
-            CO_TRY(
-                note_tiered(co_await check_state(*part, segment), wanted, &segment, spoiled_from));
-        } else if (x_depth != Depth::sizes && segment.end_offset > adopted_end &&
+        } else if (x_depth != Depth::sizes &&
+                   (segment.end_offset > adopted_end ||
+                    x_progress->total_bytes < kThoroughCheckBytes) &&
                    !x_intact_segments.contains(segment.stamp) &&
                    !(x_trusts && x_trusts(key, found->second))) {
             x_progress->total_bytes += static_cast<std::int64_t>(segment.bytes);
             unread.push_back(segment);
+        } else if (segment.end_offset == adopted_end) {
+            CO_TRY(
+                note_tiered(co_await check_state(*part, segment), wanted, &segment, spoiled_from));
         }
     }
     for (const bucket::RemoteSegment& segment : unread) {

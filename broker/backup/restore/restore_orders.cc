@@ -84,6 +84,7 @@ Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& recor
               command.allows_partial == order.allows_partial)) &&
             (command.topic == order.topic || command.topic == order.source_topic_id.to_string()) &&
             command.excluded == order.terms.excluded &&
+            (!command.is_read_only || order.terms.is_read_only) &&
             command.skips_damage == order.terms.skips_damage &&
             command.brings_offsets == order.terms.brings_offsets &&
             command.skips_secrets == order.terms.skips_secrets;

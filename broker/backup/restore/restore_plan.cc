@@ -91,7 +91,9 @@ void report_differences(const kafka::RestoreOrder& order, const RestoreFacts& fa
         excluded.add(name);
     }
     if (excluded.count > 0) {
-        report.push_back(fmt::format("These topics are left out: {}.", excluded.to_string()));
+        report.push_back(fmt::format(
+            "These topics are left out: {}. Groups keep their offsets in them, so delete those before you use a name for other records.",
+            excluded.to_string()));
     }
     if (order.terms.skips_secrets) {
         report.emplace_back(
@@ -263,6 +265,13 @@ std::vector<std::string> plan_sentences(const kafka::RestoreOrder& order, const 
                                  order.source,
                                  cluster.empty() ? "" : fmt::format(" ({:.200})", cluster),
                                  topics.empty() ? "" : ": " + names.to_string())};
+    const auto is_empty = [](const auto& image) {
+        return image->start_offset == image->end_offset;
+    };
+    if (!order.topic.empty() && std::ranges::all_of(topics.begin()->second->partitions, is_empty)) {
+        plan.emplace_back(
+            "The topic has no records in this cut. For deleted ones, pass an earlier --time.");
+    }
     if (cut.header.is_unconfirmed) {
         plan.push_back(fmt::format(
             "That cluster may be a drill: it was restored from {:.200}, and not confirmed.",

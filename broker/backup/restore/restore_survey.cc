@@ -257,10 +257,12 @@ Job<> RestoreSurvey::check_room(RestorePlan& plan) const {
     };
     const TieredBytes tiered = CO_TRY(co_await read_tiered(plan.lost, count));
     if (adopted > 0) {
-        plan.sentences.push_back(
-            fmt::format("The tiered segments of {} stay in the bucket, under a pin.{}",
-                        archive::counted(adopted, "partition"),
-                        x_order.terms.skips_damage ? "" : " Only their sizes were checked."));
+        plan.sentences.push_back(fmt::format(
+            "The tiered segments of {} stay in the bucket, under a pin.{}",
+            archive::counted(adopted, "partition"),
+            x_order.terms.skips_damage || x_order.is_quick
+                ? ""
+                : " After 1 GiB of records only their sizes are checked; millrace backup verify reads all."));
     }
     if (!tiered.empty()) {
         plan.sentences.push_back(

@@ -23,7 +23,7 @@ std::string lasting_failure(const BackupView& backup) {
                "millrace.bucket.url on all brokers";
     }
     if (backup.has_conflict) {
-        return "another cluster with the same id has written to it. Stop that cluster or give it "
+        return "another cluster with the same id has written to it, or this one has gone back to a copy. Stop any other cluster or give it "
                "another bucket, and then run 'millrace backup resume'";
     }
     return "";

@@ -116,7 +116,6 @@ def bad_objects(rig):
 
 
 def bad_cuts_and_segments(rig):
-    """A restore does not read tiered segments, so only verify finds an altered one."""
     store = Directory(rig.folder / "bucket")
     site, backups = backed_up(rig, store)
     place = site.create("events", settings=TIERED)
@@ -135,9 +134,8 @@ def bad_cuts_and_segments(rig):
         found = backups.answer("verify")
         rig.checks.check(f"{how}: verify names the object: {found['faults']} {found['notes']}", file.name in " ".join(found["faults"]),
                          found)
-        if (key, how) != (segment, "altered"):
-            text = backups.refusal("restore")
-            rig.checks.check(f"and so does a restore: {text}", file.name in text and not target.topics())
+        text = backups.refusal("restore")
+        rig.checks.check(f"and so does a restore: {text}", file.name in text and not target.topics())
         file.write_bytes(intact)
     backups.restore()
     assert_restored(target, site.ledger, place)

@@ -67,6 +67,7 @@ def dry_run(rig):
     cut = backups.await_cut()
     site.kill()
     target, backups = restore_target(rig, store)
+    (store.folder / "backups/Thumbs.db").write_text("a stray file is no second backup")
     objects = store.objects()
     expect(rig, target, "a mistyped name is not ignored", 1, ["no topic scrach"], "restore", "--exclude=scrach")
     plan = json.loads(expect(rig, target, "a dry run has the cut and the bytes", 0, [f"cut {cut['number']} of", "free space"],
@@ -74,6 +75,8 @@ def dry_run(rig):
     rig.checks.equal("it changes nothing", (store.objects(), target.topics(), backups.describe()["restores"]), (objects, {}, []))
     expect(rig, target, "the real run prints the same plan", 0, [note.partition("free space")[0] for note in plan["notes"]],
            "restore", "--exclude=scratch")
+    rig.checks.check("it says that the offsets stay", "Groups keep their offsets" in str(plan["notes"]), plan)
+    expect(rig, target, "other terms are no repetition of it", 1, ["not empty"], "restore", "--exclude=scratch", "--read-only")
     rig.checks.equal("one topic is left out", (list(target.topics()), target.values("kept-0")), (["kept"], ["kept"]))
 
 
@@ -238,6 +241,8 @@ def wrong_topic_deleted(rig):
     site.create("orders")
     backups.await_cut()
     text = expect(rig, site, "a name with two topics is refused", 1, ["2 topics"], "restore", "--topic=orders", "--as=again")
+    existing = re.search(r"--topic (\S+) for the one that exists", text)[1]
+    expect(rig, site, "the plan says that a topic is empty", 0, ["no records"], "restore", f"--topic={existing}", "--as=again", "--dry-run")
     order = "restore", "--topic=" + re.search(r"--topic (\S+) for the one that was deleted", text)[1], "--as=orders", "--with-offsets"
     site.delete("orders")
     site.create("other")
