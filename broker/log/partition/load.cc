@@ -267,8 +267,10 @@ void note_guessed_start(LogParts& log, const SegmentCensus& census, const LoadHi
     const std::vector<EpochStart>& epochs = log.epochs().entries();
     const std::int64_t least =
         std::max(hints.log_start_offset, epochs.empty() ? 0 : epochs.front().start_offset);
-    if (!log.tier().is_marked() && least < first && (!census.list || census.list->is_tiered)) {
-        log.tier().guess() = GuessedStart{first, least, epochs};
+    // An earlier run may have stored its guess as the start.
+    if (!log.tier().is_marked() && first > 0 &&
+        (census.list ? census.list->is_tiered && least <= first : least < first)) {
+        log.tier().guess() = GuessedStart{first, least < first ? least : 0, epochs};
     }
 }
 

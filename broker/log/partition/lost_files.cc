@@ -17,7 +17,7 @@ constexpr events::Kind kNewestSegmentLost{"segment_lost", "log", LogLevel::warni
 constexpr std::size_t kSegmentsListedAtOnce = 64;
 constexpr Duration kListPausePerSegment = std::chrono::microseconds(50);
 
-SegmentList list_of(const LogParts& log) {
+SegmentList list_of(LogParts& log) {
     const SegmentSet& segments = log.segments();
     SegmentList list{.cleaned_to = segments.cleaned_to().value_or(0),
                      .is_tiered = log.tier().is_marked()};
@@ -31,6 +31,8 @@ SegmentList list_of(const LogParts& log) {
                 is_open ? 0 : log.doubts().trusted_size(base_offset, segment->size()));
         }
     }
+    // A guessed start stays a guess after a restart.
+    list.is_tiered |= log.tier().guess() && list.sizes.contains(log.tier().guess()->offset);
     return list;
 }
 
@@ -201,8 +203,8 @@ Status update_segment_list(LogParts& log, const SegmentCensus& census) {
     if (!census.missing.empty()) {
         return write_list(log, true);  // the other evidence does not outlive a crash
     }
-    const bool needs_list =
-        census.has_list_file || log.tier().is_marked() || log.segments().all().size() > 1;
+    const bool needs_list = census.has_list_file || log.tier().is_marked() || log.tier().guess() ||
+                            log.segments().all().size() > 1;
     return needs_list && census.list != list_of(log) ? save_segment_list(log) : Status{};
 }
 
