@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "broker/metadata/zk_paths.h"
+#include "lib/kafka/hashing.h"
 
 namespace millrace::broker::tier {
 namespace {
@@ -19,6 +20,40 @@ constexpr events::Kind kBucketAhead{"tier_bucket_ahead", "tier", LogLevel::warni
                                     events::Weight::audit};
 constexpr events::Kind kCopyFound{"tier_copy_found", "tier", LogLevel::error,
                                   events::Weight::audit};
+
+// A call has four digits each for the broker and its bucket, its coordinators, and its machine.
+std::uint64_t origin_of_calls(const api::Services& services, const std::string& url) {
+    const auto tag = [](const std::string& text) {
+        return static_cast<std::uint32_t>(kafka::murmur2(as_bytes(text))) & 0xffffULL;
+    };
+    const Config& config = services.config.in_force();
+    std::string machine = services.config.values().log_directories.front();
+    if (const auto found = config.values().find("advertised.listeners");
+        found != config.values().end()) {
+        machine += found->second.text.substr(
+            0, found->second.text.find(':', found->second.text.find('/')));
+    }
+    return tag(url + std::to_string(services.broker_id)) << 48 |
+           tag(services.config.values().coordinators) << 32 | tag(machine) << 16;
+}
+
+// Whether this broker has called only from other machines and with other coordinators, as its
+// original has if that was stopped ever since the copy.
+bool has_called_elsewhere(const bucket::Roll& roll, std::uint64_t origin) {
+    const std::string here = bucket::mark_name(0, origin);
+    bool has_called = false;
+    for (const auto& [name, is_own] : roll.calls) {
+        const auto shares = [&](std::size_t tag) {
+            const std::size_t at = here.find('-') + 1 + 4 * tag;
+            return name.size() == here.size() && name.compare(at, 4, here, at, 4) == 0;
+        };
+        if (is_own && shares(0) && (shares(1) || shares(2))) {
+            return false;
+        }
+        has_called |= is_own && shares(0);
+    }
+    return has_called;
+}
 
 }  // namespace
 
@@ -86,8 +121,9 @@ Job<> Writers::admit(std::int32_t leader_epoch) {
 Status Writers::admit_behind(std::int32_t leader_epoch, std::int32_t bucket_epoch) {
     if (!std::exchange(x_is_behind, true)) {
         x_services.events.emit(
-            {kBucketAhead, events::of_cluster("the bucket"), "it is ahead of the coordinators",
-             "the cluster counts as restored",
+            {kBucketAhead, events::of_cluster("the bucket"),
+             "it is ahead of the coordinators, or was used from elsewhere",
+             "the cluster counts as restored; keep retention held if its original may return",
              "the servers were started from copies of their disks, or such a copy has run"});
     }
     const std::int32_t floor = x_follow(bucket_epoch);
@@ -218,7 +254,9 @@ Job<> Writers::check_directory() {
 
 // The calls stay unknown until the restore is recorded, so a crash does not hide it.
 Job<> Writers::take_first_look(const bucket::RollNews& news) {
-    if (!news.unknown_calls.empty()) {
+    if (!news.unknown_calls.empty() ||
+        (news.has_call &&
+         has_called_elsewhere(x_roll, origin_of_calls(x_services, x_store.store().name())))) {
         x_is_alone = false;
         CO_TRY(admit_behind(INT32_MAX, 0));
         CO_TRY(co_await change([&](bucket::Roll& roll) { roll.note(news.unknown_calls, false); }));
@@ -230,7 +268,9 @@ Job<> Writers::take_first_look(const bucket::RollNews& news) {
 
 Job<> Writers::call(const bucket::RollNews& news) {
     if (x_call.name.empty()) {
-        x_call.name = bucket::mark_name(news.next_number, x_services.loop.random().next());
+        const std::uint64_t origin = origin_of_calls(x_services, x_store.store().name());
+        x_call.name =
+            bucket::mark_name(news.next_number, origin + x_services.loop.random().below(1 << 16));
     }
     CO_TRY(co_await change([this](bucket::Roll& roll) { roll.note({x_call.name}, true); }));
     CO_TRY(co_await x_store.put(key_of(x_call.name), {}));

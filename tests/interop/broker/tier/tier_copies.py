@@ -153,7 +153,8 @@ def clone(rig):
 
 def clone_starts_first(rig):
     site, twin, place, objects = cloned(rig)
-    twin.start().fill(place)
+    end_hold(twin.start())
+    twin.fill(place)
     twin.await_remote(place)
     site.start().await_log("this cluster is a copy")
     site.fill(place)
@@ -164,15 +165,30 @@ def clone_starts_first(rig):
     assert_goes_on(site, place)
 
 
-def lost_files(rig):
+def clone_of_stopped_original(rig):
+    site, twin, place, objects = cloned(rig)
+    twin.start().delete("events")
+    assert_kept(rig, objects)
+    twin.stop()
+    site.start().assert_whole(place)
+
+
+def lost_files(rig, is_interrupted=False):
     for patterns in (["millrace-tiered"], ["millrace-*"], ["millrace-tiered", "leader-epoch-*"], ["millrace-*", "leader-epoch-*"]):
         site, _, place = filled(rig)
         site.stop()
         for file in [file for pattern in patterns for file in (site.brokers[0].data / place).glob(pattern)]:
             file.unlink()
-        rig.checks.equal(f"the start of the log without {patterns}", site.start().offset(place, EARLIEST), 0)
+        for has_bucket in ("false", "true") if is_interrupted else ("true",):
+            site.restart(f"remote.log.storage.system.enable={has_bucket}")
+        rig.checks.equal(f"the start of the log without {patterns}", site.offset(place, EARLIEST), 0)
         assert_goes_on(site, place)
         site.kill()
+
+
+def lost_files_and_restart(rig):
+    """The first run after the loss ends without a look at the bucket."""
+    lost_files(rig, is_interrupted=True)
 
 
 def removed_segments(rig):
@@ -357,7 +373,8 @@ def lost_marker(rig):
 
 PARTS = [restored_disks, restored_epochs, restored_without_store, restored_and_expired, clone, clone_starts_first, lost_files,
          removed_segments, new_disk_without_settings, only_behind, spoiled_objects, large_object, found_by_listing, only_on_follower,
-         partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering]
+         partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering,
+         clone_of_stopped_original, lost_files_and_restart]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_copies", PARTS, sys.argv[1], sys.argv[2:]))
