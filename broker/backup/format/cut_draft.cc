@@ -25,6 +25,14 @@ std::string cause_without_claim(std::int32_t leader, const Reports& reports) {
                           : fmt::format("broker {}: {}", leader, report->second.error().message);
 }
 
+void mark_as_missed(Shared<Image>& image) {
+    if (!image->is_missed) {
+        Image missed = *image;
+        missed.is_missed = true;
+        image = std::make_shared<const Image>(std::move(missed));
+    }
+}
+
 }  // namespace
 
 void Misses::add(std::string cause) {
@@ -107,6 +115,7 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
         const bool has_claim =
             claim != claims.end() &&
             (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
+        const std::int32_t leader = is_known ? known.leaders[i] : -1;
         const std::int64_t end = has_claim ? claim->second.position.end_offset : -1;
         if (end >= 0 && (end >= restored_end(*topic.partitions[i]) ||
                          !is_guarded(*topic.partitions[i], claim->second.position))) {
@@ -120,12 +129,8 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
             "{}-{}: {}", known.name, i,
             end >= 0    ? kShrunkCause
             : has_claim ? "its new leader has not committed all records of the former one yet"
-                        : cause_without_claim(is_known ? known.leaders[i] : -1, reports)));
-        if (!topic.partitions[i]->is_missed) {
-            Image missed = *topic.partitions[i];
-            missed.is_missed = true;
-            topic.partitions[i] = std::make_shared<const Image>(std::move(missed));
-        }
+                        : cause_without_claim(leader, reports)));
+        mark_as_missed(topic.partitions[i]);
     }
     if (shared == nullptr || *shared != topic) {
         shared = std::make_shared<const Topic>(std::move(topic));

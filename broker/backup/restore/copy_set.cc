@@ -10,6 +10,15 @@ namespace {
 // A new controller asks again within this time.
 constexpr Duration kUnusedTimeMax = 60s;
 
+void add_commits(CopyPlan& plan, const std::vector<kafka::PreparedCommit>& commits) {
+    for (const kafka::PreparedCommit& commit : commits) {
+        if (commit.index == plan.source.index) {
+            plan.committed.insert(plan.is_renamed() ? retired_id(commit.producer_id)
+                                                    : commit.producer_id);
+        }
+    }
+}
+
 }  // namespace
 
 void CopySet::clear() {
@@ -78,12 +87,7 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
             plan.lost = plan.image->end_offset > 0 ? lost_in(lost, plan.source) : LostRanges();
             plan.leader_epoch = epoch;
             plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
-            for (const kafka::PreparedCommit& commit : wanted.commits) {
-                if (commit.index == index) {
-                    plan.committed.insert(plan.is_renamed() ? retired_id(commit.producer_id)
-                                                            : commit.producer_id);
-                }
-            }
+            add_commits(plan, wanted.commits);
             entry.copy.reset();
             entry.copy = std::make_unique<PartitionCopy>(x_context, x_turns, std::move(plan));
         }

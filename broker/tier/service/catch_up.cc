@@ -63,6 +63,7 @@ Job<std::int64_t> confirm_agreement(Catalog& catalog, const bucket::Lineage& lin
 }
 
 Job<bool> continue_from_bucket(Catalog& catalog, Ledger& ledger, std::int64_t agreed) {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): it must outlive the waits.
     const Shared<bucket::Manifest> manifest = ledger.manifest();
     const bucket::Lineage& lineage = manifest->current;
     const log::PartitionLog& before = *CO_TRY(ledger.led_log());
