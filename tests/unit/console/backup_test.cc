@@ -80,9 +80,11 @@ TEST_CASE_METHOD(BackedUp, "A backup without a cut has no figures, and is a prob
 }
 
 TEST_CASE_METHOD(BackedUp, "The page says what can be restored, once that is known") {
+    sample();
     REQUIRE(page()["backup"].at("restorable_from").is_null());
     described.restorable_from_ms = 5;
     described.warnings = {"cut 3 has vanished"};
+    sample();
     REQUIRE(page()["backup"]["restorable_from"] == 5);
     REQUIRE(page()["backup"]["warnings"][0] == "cut 3 has vanished");
     REQUIRE(problems() == Sentences{"The backup has a warning."});
