@@ -6,9 +6,9 @@ Usage: backup_erasure.py BIN [PART...]
 import subprocess
 import sys
 
-from backup_faults import QUIET_SECONDS, SHORT_WINDOW, WINDOW_SECONDS, alter_defaults, holding, write
 from harness.faults.wall_clock import WallClock
 from harness.servers.backup_site import backed_up, restore_target
+from harness.servers.backup_window import QUIET_SECONDS, SHORT_WINDOW, WINDOW_SECONDS, alter_defaults, holding, write
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, wait
 from harness.waiting import holds_within

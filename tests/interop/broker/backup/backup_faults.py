@@ -19,6 +19,7 @@ from harness.kafka_tls import add_listeners
 from harness.sasl_cluster import client_file, jaas
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, SERVING, Backups, backed_up, restore_target
+from harness.servers.backup_window import QUIET_SECONDS, SHORT_WINDOW, WINDOW_SECONDS, alter_defaults, holding, write
 from harness.servers.link_sites import Link
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
@@ -26,17 +27,7 @@ from harness.servers.sites import EARLIEST, TOPIC
 from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, end_hold, local_segments, remote_segments, wait
 from harness.waiting import eventually, holds_within
 
-WINDOW_SECONDS = 2
-SHORT_WINDOW = [f"millrace.backup.retention.ms={WINDOW_SECONDS * 1000}"]
-QUIET_SECONDS = 3  # ten intervals, in which something must not happen
 OUTAGE_MEGABYTES, GROWTH_MEBIBYTES_MAX = 200, 48
-
-
-def write(site, place, word, batches=1):
-    """The keys repeat the word, so that it can be found in the bucket. Two batches fill a small segment."""
-    producer = site.producer()
-    for _ in range(batches):
-        producer.send(place, [(word * 300)[:300]] * 5)
 
 
 def write_megabytes(site, topic, count):
@@ -44,21 +35,10 @@ def write_megabytes(site, topic, count):
         site.cluster.kcat("-P", "-t", topic, "-Xacks=all", lines=("r" * 999 + "\n") * 10_000).check_returncode()
 
 
-def holding(store, word, part=""):
-    """The keys of the objects of a Directory that have the word, among those that have `part` in their keys."""
-    def search():
-        return [[key for key in store.objects() if part in key and word.encode() in (store.folder / key).read_bytes()]]
-    return holds_within(search, ignore=FileNotFoundError)[0]
-
-
 def assert_restored(target, ledger, *places):
     target.ledger = copy.deepcopy(ledger)
     for place in places:
         target.assert_whole(place)
-
-
-def alter_defaults(site, *words):
-    site.cluster.tool("kafka-configs.sh", "--alter", "--entity-type", "brokers", "--entity-default", *words).check_returncode()
 
 
 def named_cut(text):
