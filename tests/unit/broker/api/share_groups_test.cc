@@ -217,7 +217,103 @@ TEST_CASE("A broker refuses share groups and share partitions above its limits, 
         const auto refused = broker.call(other);
         REQUIRE(error_from_wire(refused.error_code) == ErrorCode::group_max_size_reached);
         REQUIRE(refused.error_message.value_or("").contains(setting));
-        broker.share->coordinator().resign(0);
+        const auto reset =
+            broker.call(kafka::AlterShareGroupOffsetsRequest{"other", {{"jobs", {{0, 0}}}}});
+        REQUIRE(error_from_wire(reset.error_code) == ErrorCode::group_max_size_reached);
+        REQUIRE((broker.groups->core().group_count() == 1 && broker.stored() == 2));
+        broker.crash();
+        broker.start();
+    }
+    broker.beat(-1);
+    REQUIRE(broker.beat(0).error_code == 0);
+    broker.beat(-1);
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+    REQUIRE(broker.call(other).error_code == 0);
+}
+
+TEST_CASE("A share group that is left over at level 0 can be deleted") {
+    Sharing broker;
+    REQUIRE(broker.alter(0) == ErrorCode::none);
+    broker.features.set({}, {}, 0);
+    broker.share->coordinator().resign(0);
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+    REQUIRE(!broker.has_group());
+}
+
+TEST_CASE("Lowering a level waits until what a group coordinator has loaded is committed") {
+    broker::testing::LoneBroker broker({{"offsets.topic.num.partitions", "1", 0}});
+    broker.lead(std::string(kafka::kGroupTopic), 1, {1, 2});
+    replica::Partition& partition = *broker.replicas->find(kafka::kGroupTopic, 0);
+    kafka::RecordBatchBuilder builder({});
+    builder.add({});
+    const Bytes batch = builder.build();
+    REQUIRE(partition.append({.records = batch}, replica::Acks::leader, [](auto) {}).ok());
+    broker.groups->lead(partition);
+    broker.disk.run_until_idle();
+    const auto feature = GENERATE(kafka::Feature::group, kafka::Feature::share);
+    REQUIRE(broker.features.survey(feature).unknown.count == 0);
+    REQUIRE(broker.features.survey(feature).leftovers.count == 1);
+    partition.fetched(2, 1);
+    broker.disk.run_until_idle();
+    REQUIRE(broker.features.survey(feature).leftovers.count == 0);
+}
+
+TEST_CASE("The log of the share state is pruned, and a deleted topic leaves no state") {
+    Sharing broker;
+    broker.beat(0);
+    for (std::int64_t start = 1; start <= 10; ++start) {
+        REQUIRE(broker.write(2, start, 0) == ErrorCode::none);
+    }
+    for (int round = 0; round < 3; ++round) {
+        broker.pass(300s);
+    }
+    REQUIRE(broker.state_log().log().log_start_offset() == 12);
+    REQUIRE(broker.state_log().log().log_end_offset() == 14);
+    broker.crash();
+    broker.start();
+    REQUIRE(broker.offsets() == "10+0 -1+-1 ");
+    broker.tell_leader_of_jobs(kafka::kLeaderDuringDelete.value());
+    broker.pass(0s);
+    REQUIRE(broker.stored() == 0);
+    REQUIRE(broker.delete_group() == ErrorCode::none);
+}
+
+TEST_CASE("The deletion of a share group waits for an initialization that is under way") {
+    Sharing broker;
+    broker.share->coordinator().resign(0);
+    broker.beat(0);
+    broker.beat(-1);
+    const auto deletion = broker.begin(kafka::DeleteGroupsRequest{{"q"}}, 2);
+    broker.pass(1s);
+    REQUIRE(!deletion->answer);
+    broker.share->coordinator().lead(broker.state_log());
+    for (int round = 0; round < 3; ++round) {
+        broker.pass(100ms);
+    }
+    REQUIRE(Sharing::answer_of<kafka::DeleteGroupsRequest>(*deletion)->results.at(0).error_code ==
+            0);
+    REQUIRE((!broker.has_group() && broker.stored() == 0));
+}
+
+TEST_CASE("A former group coordinator does not go on deleting state") {
+    Sharing broker;
+    REQUIRE(broker.alter(3) == ErrorCode::none);
+    broker.share->coordinator().resign(0);
+    const auto deletion = broker.begin(kafka::DeleteGroupsRequest{{"q"}}, 2);
+    broker.groups->resign(0, 1);
+    broker.share->coordinator().lead(broker.state_log());
+    for (int round = 0; round < 3; ++round) {
+        broker.pass(100ms);
+    }
+    const auto response = Sharing::answer_of<kafka::DeleteGroupsRequest>(*deletion);
+    REQUIRE(error_from_wire(response->results.at(0).error_code) == ErrorCode::not_coordinator);
+    REQUIRE(broker.stored() == 1);
+}
+
+TEST_CASE("A reset of a queue that its group coordinator cannot finish is not reported as done") {
+    Sharing broker;
+    broker.services->events = broker.recorder.sink();
+    broker.share->coordinator().resign(0);
     const auto reset =
         broker.begin(kafka::AlterShareGroupOffsetsRequest{"q", {{"jobs", {{0, 3}}}}}, 0);
     broker.share->coordinator().lead(broker.state_log());
