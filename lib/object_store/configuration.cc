@@ -119,6 +119,16 @@ Result<runtime::ServerUrl> read_server(const Values& values, std::string_view na
     return runtime::ServerUrl{{lower_case(address->host), address->port}, secure.has_value()};
 }
 
+// Anybody who reads a token can use it. The SDKs of AWS and Azure have the same rule.
+Status check_fit_for_tokens(const runtime::ServerUrl& server, const char* name) {
+    constexpr std::string_view kContainerAgents = "169.254.170.2, 169.254.170.23, fd00:ec2::23";
+    const std::string& host = server.address.host;
+    if (server.has_tls || is_loopback_host(host) || is_one_of(host, kContainerAgents)) {
+        return {};
+    }
+    return fail_setting(name, "must begin with https://, because a token is sent to it");
+}
+
 Result<TokenService> read_token_service(const Values& values, const std::string& kind,
                                         const std::string& by) {
     using enum TokenService::Kind;
@@ -138,6 +148,9 @@ Result<TokenService> read_token_service(const Values& values, const std::string&
     service.token = {values.at("credentials.token.file"), "millrace.bucket.credentials.token.file"};
     service.server = TRY(read_server(values, "credentials.endpoint", by,
                                      service.kind == container ? &service.path : nullptr));
+    if (service.kind == container || service.kind == azure) {
+        TRY(check_fit_for_tokens(service.server, "credentials.endpoint"));
+    }
     if (service.kind == azure) {
         TRY(required(values, "credentials.token.file", by));
         service.identity = TRY(required(values, "azure.client.id", by));
@@ -238,7 +251,7 @@ Status read_azure(const Values& values, HttpConfiguration& azure) {
     }
     const std::string kind = TRY(choice(values, "credentials", kAzureKinds));
     azure.credentials = TRY(read_credentials(values, kind));
-    return {};
+    return kind == "azure-key" ? Status() : check_fit_for_tokens(azure.server, "endpoint");
 }
 
 Status read_proxy(const Values& values, HttpConfiguration& http) {

@@ -121,10 +121,12 @@ runtime::HttpHeaders Bucket::encryption_headers() const {
 }
 
 // A store without a KMS may ignore the headers. One that has used the key repeats the first.
+// Google documents its header for requests only.
 Status Bucket::check_encrypted(const StoreOutcome& outcome) const {
     TRY(outcome.status());
     const runtime::HttpHeaders sent = encryption_headers();
-    if (!sent.empty() && outcome.answer.header(sent.begin()->first).empty()) {
+    if (!sent.empty() && service() != Service::google &&
+        outcome.answer.header(sent.begin()->first).empty()) {
         return fail(Errc::unsupported,
                     "the store does not confirm that it has encrypted the object; give it a KMS, "
                     "or remove millrace.bucket.kms.key.id");

@@ -94,6 +94,16 @@ TEST_CASE("No address has a default, and the settings of one cloud do not fit an
     refused({{"credentials", ""}}, azure, "credentials is 'static', but must be one of azure-key");
     refused({{"credentials", "azure-identity"}, {"azure.account.key", ""}}, azure,
             "credentials.endpoint is not set");
+    refused({{"credentials", "container"}, {"credentials.endpoint", "http://agent.test/keys"}}, {},
+            "credentials.endpoint must begin with https://");
+    refused({{"credentials", "azure-identity"},
+             {"azure.account.key", ""},
+             {"azure.client.id", "c"},
+             {"azure.tenant.id", "t"},
+             {"credentials.token.file", "/token"},
+             {"credentials.endpoint", "https://login.test"},
+             {"endpoint", "http://a.test"}},
+            azure, "endpoint must begin with https://");
     refused({{"azure.account", ""}}, azure, "azure.account is not set");
     refused({{"azure.account.key", "AccountKey=hunter2;"}}, azure, "azure.account.key must be");
     refused({{"azure.account.key.file", "/key"}}, azure, "azure.account.key or");
