@@ -39,7 +39,8 @@ void CopySet::drop_unused() {
 }
 
 // Null while the cut is being read. After an error the next call reads it again.
-Result<const archive::Cut*> CopySet::cut_of(const archive::Backup& backup, const Restore& restore) {
+Result<Shared<archive::Cut>> CopySet::cut_of(const archive::Backup& backup,
+                                             const Restore& restore) {
     const auto name = archive::CutName::parse(restore.cut);
     if (!name || restore.topics.empty()) {
         return fail(Errc::invalid_argument, "the order names no cut or no topic");
@@ -56,16 +57,23 @@ Result<const archive::Cut*> CopySet::cut_of(const archive::Backup& backup, const
         source.load.start(load_part(x_context, backup, part),
                           [&source](auto cut) { source.cut = std::move(cut); });
     }
-    return source.cut && *source.cut ? (*source.cut)->get() : nullptr;
+    return source.cut && *source.cut ? **source.cut : nullptr;
 }
 
 // No transactional id survives a restore, so their topic begins empty.
 void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
                            const Restore::Topic& wanted, const LostRanges& lost,
-                           kafka::CopyReport& report) {
+                           const kafka::RestoreOrder* last_whole, kafka::CopyReport& report) {
     const std::string* name = x_context.services.metadata.topic_name(wanted.topic_id);
     if (name == nullptr) {
         return;
+    }
+    std::set<std::string> excluded;
+    if (*name == kafka::kGroupTopic) {
+        if (last_whole == nullptr || last_whole->epoch_floor != common.epoch_floor) {
+            return;  // until this broker has read the order
+        }
+        excluded.insert(last_whole->terms.excluded.begin(), last_whole->terms.excluded.end());
     }
     for (const replica::Partition* partition : x_context.services.replicas.of_topic(*name)) {
         const std::int32_t index = partition->id().partition.value();
@@ -86,6 +94,7 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
                              : topic.partitions.begin()[index];
             plan.lost = plan.image->end_offset > 0 ? lost_in(lost, plan.source) : LostRanges();
             plan.leader_epoch = epoch;
+            plan.excluded = excluded;
             plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
             add_commits(plan, wanted.commits);
             entry.copy.reset();
@@ -95,7 +104,7 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
     }
 }
 
-Result<kafka::CopyReport> CopySet::follow(BytesView body) {
+Result<kafka::CopyReport> CopySet::follow(BytesView body, const kafka::RestoreOrder* last_whole) {
     // Version 1 only appends to version 0, which the controller of an earlier release sends.
     wire::Reader in(body);
     auto decoded = kafka::CopyOrders::decode(in, 1);
@@ -105,14 +114,15 @@ Result<kafka::CopyReport> CopySet::follow(BytesView body) {
     }
     kafka::CopyReport report;
     for (const Restore& restore : orders.restores) {
-        const CopyPlan common{.backup = TRY(source_backup(x_context, restore.source)),
-                              .epoch_floor = restore.epoch_floor,
-                              .adopts_tiered = restore.adopts_tiered};
-        const archive::Cut* cut = TRY(cut_of(common.backup, restore));
+        CopyPlan common{.backup = TRY(source_backup(x_context, restore.source)),
+                        .epoch_floor = restore.epoch_floor,
+                        .adopts_tiered = restore.adopts_tiered};
+        common.cut = TRY(cut_of(common.backup, restore));
+        const archive::Cut* cut = common.cut.get();
         for (const Restore::Topic& wanted : restore.topics) {
             if (cut != nullptr && cut->topics.contains(wanted.source_topic_id)) {
                 follow_topic(common, *cut->topics.at(wanted.source_topic_id), wanted, orders.lost,
-                             report);
+                             last_whole, report);
             }
         }
     }

@@ -15,7 +15,7 @@ class CopySet {
     CopySet& operator=(const CopySet&) = delete;
 
     // Begins the CopyOrders that are not under way, and reports. Errors: those of reading a cut.
-    Result<kafka::CopyReport> follow(BytesView body);
+    Result<kafka::CopyReport> follow(BytesView body, const kafka::RestoreOrder* last_whole);
     void clear();
 
  private:
@@ -30,10 +30,10 @@ class CopySet {
         Instant used_at{};
     };
 
-    Result<const archive::Cut*> cut_of(const archive::Backup& backup, const Restore& restore);
+    Result<Shared<archive::Cut>> cut_of(const archive::Backup& backup, const Restore& restore);
     void follow_topic(const CopyPlan& common, const archive::Topic& topic,
                       const Restore::Topic& wanted, const LostRanges& lost,
-                      kafka::CopyReport& report);
+                      const kafka::RestoreOrder* last_whole, kafka::CopyReport& report);
     void drop_unused();
 
     BackupContext& x_context;

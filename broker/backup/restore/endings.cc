@@ -64,6 +64,9 @@ Status GroupMembers::replay(BytesView batches) {
                    modern != nullptr && !modern->key.name.empty()) {
             std::set<group::ModernKey>& keys = x_modern[modern->group_id];
             record.value ? (void)keys.insert(modern->key) : (void)keys.erase(modern->key);
+        } else if (const auto* offset = std::get_if<group::OffsetKey>(&key);
+                   offset != nullptr && x_left_out.contains(offset->at.topic)) {
+            x_stale_offsets.insert(*offset);
         }
         return Status();
     });
@@ -79,6 +82,9 @@ std::vector<Bytes> GroupMembers::dismissals(std::int64_t now_millis) const {
             batches.push_back(std::exchange(builder, kafka::RecordBatchBuilder({})).build());
         }
     };
+    for (const group::OffsetKey& key : x_stale_offsets) {
+        add(group::encode_offset_key(key), std::nullopt);
+    }
     for (auto [id, value] : x_classic) {
         value.generation += value.generation < INT32_MAX ? 1 : 0;
         value.protocol = value.leader = std::nullopt;

@@ -28,12 +28,16 @@ class OpenTransactions {
 // The members that the groups of one partition of __consumer_offsets have at its end.
 class GroupMembers {
  public:
+    explicit GroupMembers(std::set<std::string> left_out = {}) : x_left_out(std::move(left_out)) {}
+
     // Takes whole batches in order, and passes over records that a coordinator would skip.
     Status replay(BytesView batches);
-    // The batches that leave every group empty.
+    // The batches that leave every group empty, and without offsets in the topics that are left out.
     std::vector<Bytes> dismissals(std::int64_t now_millis) const;
 
  private:
+    std::set<std::string> x_left_out;
+    std::set<group::OffsetKey> x_stale_offsets;
     std::map<std::string, group::GroupValue> x_classic;
     std::map<std::string, std::set<group::ModernKey>> x_modern;
 };

@@ -218,9 +218,22 @@ Job<> PartitionCopy::end_transactions() {
         ending_markers(log.producers(), x_end, x_plan.committed, x_context.now_ms()));
 }
 
+Job<std::set<std::string>> PartitionCopy::left_out_topics() const {
+    std::set<std::string> names = x_plan.excluded;
+    const auto purged = CO_TRY(co_await x_plan.backup.list_purged());
+    for (const kafka::Uuid& id : purged) {
+        if (x_plan.cut->topics.contains(id) &&
+            x_context.services.metadata.topic_name(id) == nullptr) {
+            names.insert(x_plan.cut->topics.at(id)->name);
+        }
+    }
+    co_return names;
+}
+
 // A member that has survived could otherwise commit an offset from the records that were lost.
 Job<> PartitionCopy::dismiss_members() {
-    const auto members = std::make_shared<GroupMembers>();
+    auto left_out = CO_TRY(co_await left_out_topics());
+    const auto members = std::make_shared<GroupMembers>(std::move(left_out));
     const log::LogEnds ends = CO_TRY(led())->log().ends();
     for (std::int64_t next = ends.start; next < ends.end;) {
         log::PartitionLog& log = CO_TRY(led())->log();

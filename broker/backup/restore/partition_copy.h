@@ -18,6 +18,9 @@ struct CopyPlan {
     bool stays_mirror = false;  // its open transactions are ended by its source
     std::set<std::int64_t> committed = {};
     LostRanges lost = {};  // of this partition
+    // These two tell __consumer_offsets which topics are left out.
+    Shared<archive::Cut> cut = nullptr;
+    std::set<std::string> excluded = {};
 
     bool is_renamed() const { return topic_id != source.topic_id; }
 };
@@ -52,6 +55,7 @@ class PartitionCopy {
     Job<> append(SharedBytes batches);
     Job<> fill(std::int64_t from, std::int64_t to);
     Job<> reach_end();
+    Job<std::set<std::string>> left_out_topics() const;
     Job<> dismiss_members();
     Job<> end_transactions();
     Job<> append_endings(std::vector<Bytes> batches);

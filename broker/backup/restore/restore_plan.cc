@@ -91,9 +91,9 @@ void report_differences(const kafka::RestoreOrder& order, const RestoreFacts& fa
         excluded.add(name);
     }
     if (excluded.count > 0) {
-        report.push_back(fmt::format(
-            "These topics are left out: {}. Groups keep their offsets in them, so delete those before you use a name for other records.",
-            excluded.to_string()));
+        report.push_back(
+            fmt::format("These topics are left out: {}. Groups lose their offsets in them.",
+                        excluded.to_string()));
     }
     if (order.terms.skips_secrets) {
         report.emplace_back(

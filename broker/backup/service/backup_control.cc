@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "broker/backup/format/commands.h"
 #include "broker/backup/restore/restore_orders.h"
 #include "broker/backup/restore/restore_source.h"
 #include "broker/backup/service/last_cut.h"
 #include "broker/backup/take/erasure_order.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/kafka/backup_terms.h"
 
@@ -14,6 +17,8 @@ namespace millrace::broker::backup {
 namespace {
 
 constexpr Duration kSurveyAgeMax = 10s;
+constexpr Duration kPinPauseMin = 1s;
+constexpr Duration kPinPauseMax = 60s;
 constexpr int kLastCutRoundsMax = 4;
 constexpr Duration kLastCutRetry = 100ms;
 constexpr std::size_t kLeavingBrokersMax = 1000;
@@ -58,9 +63,76 @@ void BackupControl::review() {
             x_problem = backup.error().message;
         }
     }
+    if (x_pin_keeper.size() == 0 && x_context.watch.last_whole() != nullptr) {
+        x_pin_keeper.start(keep_pins(), [](const Status& /*never*/) {});
+    }
     if (x_problem != std::exchange(x_logged_problem, x_problem) && !x_problem.empty()) {
         log_error("backup", "{}", x_problem);
     }
+}
+
+const kafka::RestoreOrder* BackupControl::adoption() const {
+    const kafka::RestoreOrder* order = x_context.watch.last_whole();
+    const bool reads = order != nullptr && order->opened_ms >= 0 && !order->origins.empty() &&
+                       x_context.services.features.has(kafka::Feature::tier);
+    return reads ? order : nullptr;
+}
+
+Job<> BackupControl::keep_pins() {
+    runtime::Loop& loop = x_context.broker.loop();
+    for (;;) {
+        CO_TRY(co_await jobs::after(
+            loop, std::clamp(x_context.broker.settings().interval, kPinPauseMin, kPinPauseMax)));
+        const kafka::RestoreOrder* adopted = adoption();
+        if (adopted == nullptr) {
+            continue;
+        }
+        const kafka::RestoreOrder order = *adopted;
+        for (const std::string& id : order.origins) {
+            if (const Status renewed = co_await renew_pin(order, id); !renewed) {
+                log_limited(LogLevel::error, "backup", loop.now(),
+                            "cannot keep the pin on the tiered records of the cluster {}: {}", id,
+                            renewed.error().message);
+            }
+        }
+    }
+}
+
+// A pin must be missed twice, since WindowKeeper removes it just before it forgets the origin.
+Job<> BackupControl::renew_pin(kafka::RestoreOrder order, std::string origin_id) {
+    const archive::Backup origin = CO_TRY(x_context.broker.backup_of(origin_id));
+    archive::Pin own = pin_of(order, x_context.services.cluster_id, true);
+    const auto pins = CO_TRY(co_await origin.list_pins());
+    if (find_by(pins, own.owner, &archive::Pin::owner) != nullptr) {
+        x_unpinned_origins.erase(origin_id);
+        co_return {};
+    }
+    if (x_unpinned_origins.insert(origin_id).second) {
+        co_return {};
+    }
+    if (origin_id != order.source) {
+        const archive::Pin* inherited =
+            find_by(pins, bucket::cluster_directory(order.source), &archive::Pin::owner);
+        if (inherited == nullptr) {
+            co_return fail(
+                Errc::not_found,
+                "it was removed, and its cut is unknown; do not start or retire that cluster");
+        }
+        own.cut = inherited->cut;
+    }
+    const auto cuts = CO_TRY(co_await origin.list_cuts(origin.keys().cuts()));
+    if (cuts.empty()) {
+        co_return fail(Errc::not_found, "it was removed, and that backup is gone");
+    }
+    if (adoption() != nullptr) {
+        CO_TRY(co_await origin.write_pin(own));
+        x_unpinned_origins.erase(origin_id);
+        log_warning(
+            "backup",
+            "the pin on the tiered records of the cluster {} was missing, and is written again",
+            origin_id);
+    }
+    co_return {};
 }
 
 void BackupControl::describe(kafka::DescribeBackupResponse& out) const {
@@ -211,6 +283,15 @@ Job<CommandTickets::Response> BackupControl::run_on_bucket(
     kafka::RunBackupCommandRequest request, events::Asker by,
     std::shared_ptr<archive::Progress> progress) {
     BackupContext& broker = x_context.broker;
+    const bool unpins = request.action == std::to_underlying(kafka::BackupAction::unpin);
+    if (const kafka::RestoreOrder* order = adoption();
+        unpins && order != nullptr &&
+        request.owner == pin_of(*order, x_context.services.cluster_id, true).owner &&
+        std::ranges::count(order->origins, request.source) > 0) {
+        co_return fail(
+            Errc::invalid_argument,
+            "that is the pin of this cluster, which may still read tiered records there. Stop it permanently and unpin with --config or --url, or lower millrace.tier.version");
+    }
     bucket::StoreAccess* store = CO_TRY(store_for(broker, request));
     auto response = CO_TRY(co_await archive::run_command(
         *store, x_context.services.cluster_id, request, progress,
@@ -219,7 +300,7 @@ Job<CommandTickets::Response> BackupControl::run_on_bucket(
         x_taker->note_lost(progress->damaged);
         x_taker->check().suspect(progress->damaged);
     }
-    if (request.action == std::to_underlying(kafka::BackupAction::unpin)) {
+    if (unpins) {
         x_context.services.events.emit({kBackupUnpinned, events::of_cluster("backup"),
                                         "the pins of " + request.owner + " are removed", "", "",
                                         by});

@@ -48,6 +48,10 @@ class BackupControl {
         return x_taker ? x_taker->currency() : archive::Currency();
     }
     Job<> survey_bucket();
+    // The restore whose tiered segments this cluster may still read in their origins, or null.
+    const kafka::RestoreOrder* adoption() const;
+    Job<> keep_pins();
+    Job<> renew_pin(kafka::RestoreOrder order, std::string origin_id);
 
     ControlContext x_context;
     std::unique_ptr<CutTaker> x_taker;
@@ -63,6 +67,8 @@ class BackupControl {
     jobs::Jobs x_survey;
     std::list<std::function<void(Result<Bytes>)>> x_leaving;
     jobs::Jobs x_last_cuts;
+    std::set<std::string> x_unpinned_origins;
+    jobs::Jobs x_pin_keeper;
 };
 
 }  // namespace millrace::broker::backup

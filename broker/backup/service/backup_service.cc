@@ -296,7 +296,7 @@ class BrokerBackups final : public BackupService {
 
     Result<Bytes> answer_at_once(Work kind, BytesView body) {
         if (kind == Work::copy) {
-            return body_of(TRY(x_copies.follow(body)));
+            return body_of(TRY(x_copies.follow(body, x_watch.last_whole())));
         }
         if (kind == Work::greet) {
             return greeting();
