@@ -24,7 +24,7 @@ struct Collecting {
         }
     }
 
-    testing::ManualLoop loop;
+    millrace::testing::ManualLoop loop;
     Status answer;
     std::size_t attempts = 0;
     std::size_t removed = 0;
