@@ -185,7 +185,7 @@ def lost_cluster(rig):
     write(site, tiered, "remote", 10)
     site.await_remote(tiered)
     backups.await_cut()
-    target, of_target = restore_target(rig, store)
+    target, of_target = restore_target(rig, store, settings=["millrace.backup.interval.ms=1000"])
     purge, retire, gone = ["purge", f"--from={source}", "--topic", "customers"], ["retire", f"--from={source}"], "--cluster-is-gone"
     for words in purge, retire:
         check_command(rig, "the loss must be stated", target, words, 1, gone)
@@ -199,8 +199,13 @@ def lost_cluster(rig):
     other, _ = restore_target(rig, store)
     check_command(rig, "a pin keeps the backup", other, [*retire, gone], 1, target.cluster_id())
     rig.checks.equal("with all its objects", store.objects(source), objects)
-    of_target.run("unpin", source=source, owner=target.cluster_id())
+    unpin = ["unpin", f"--from={source}", f"--owner={target.cluster_id()}"]
+    check_command(rig, "another cluster removes the pin", other, unpin, 0, "no longer pins")
+    rig.checks.check("its running owner puts it back", holds_within(lambda: store.objects(source) == objects, 30, 0.3))
+    check_command(rig, "and does not remove it itself", target, unpin, 1, "may still read")
     check_command(rig, "a cluster does not retire its own tiered records", target, [*retire, gone], 1, "may still read")
+    target.kill()
+    check_command(rig, "the pin of a stopped cluster is removed", other, unpin, 0, "no longer pins")
     check_command(rig, "without the pin it is retired", other, [*retire, gone], 0, "retired")
     rig.checks.equal("nothing of that cluster is left", [key for key in store.objects() if source in key], [])
     rig.checks.check("the log names it", other.await_log(f"all cuts are deleted.*{source}"))

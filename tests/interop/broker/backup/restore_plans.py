@@ -75,9 +75,25 @@ def dry_run(rig):
     rig.checks.equal("it changes nothing", (store.objects(), target.topics(), backups.describe()["restores"]), (objects, {}, []))
     expect(rig, target, "the real run prints the same plan", 0, [note.partition("free space")[0] for note in plan["notes"]],
            "restore", "--exclude=scratch")
-    rig.checks.check("it says that the offsets stay", "Groups keep their offsets" in str(plan["notes"]), plan)
+    rig.checks.check("it says that the offsets go", "Groups lose their offsets" in str(plan["notes"]), plan)
     expect(rig, target, "other terms are no repetition of it", 1, ["not empty"], "restore", "--exclude=scratch", "--read-only")
     rig.checks.equal("one topic is left out", (list(target.topics()), target.values("kept-0")), (["kept"], ["kept"]))
+
+
+def left_out_offsets(rig):
+    store, site, backups = original(rig, 2)
+    for name in "kept", "excluded", "purged":
+        site.write(place := site.create(name), name)
+        site.commit("readers", place, 1)
+    cut = backups.await_cut()
+    site.delete("purged")
+    backups.run("purge", topic="purged")
+    site.kill()
+    target, _ = restore_target(rig, store, 2)
+    expect(rig, target, "two topics are left out", 0, ["a purge has erased"], "restore", f"--cut={cut['number']}", "--exclude=excluded")
+    for name in "excluded", "purged":
+        target.create(name)
+    rig.checks.equal("new topics with their names have no offsets", target.committed("readers"), {"kept-0": 1})
 
 
 def around_damage(rig):
@@ -373,7 +389,8 @@ def tiered_records_need_room(rig):
 
 
 PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, time_of_a_wrong_clock, gap_without_records,
-         vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room]
+         vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room,
+         left_out_offsets]
 
 if __name__ == "__main__":
     sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))
