@@ -3,6 +3,7 @@
 
 #include "broker/replica/follower.h"
 #include "broker/replica/hung_disks.h"
+#include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
 
 namespace accidents_test {
