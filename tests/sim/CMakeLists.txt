@@ -107,6 +107,8 @@ endforeach()
 millrace_short_world(bucket_accidents 4 --backup accidents)
 add_test(NAME sim/bucket_accidents_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
+# In this seed lost records are deleted between the instant of a cut and its upload.
+add_test(NAME sim/bucket_loss_within_cut COMMAND sim_test --backup accidents --seed 761970591)
 # The schema registry. The long test has 1,000 failovers of its writer.
 millrace_short_world(registry 1 --registry 5)
 add_test(NAME sim/registry_long COMMAND sim_test --registry 20 --first 1001 --seeds 50)

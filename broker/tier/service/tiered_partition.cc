@@ -206,8 +206,10 @@ std::optional<TierPoint> TieredPartition::point() const {
     }
     const bool has_loss = head->lost_end > (*log)->log_start_offset();
     const bool is_usable = x_catalog.head_fits(**log) && !has_loss;
-    return TierPoint{head->committed, head->has_manifest,
-                     is_usable ? head->figures : log::RemoteFigures(), has_loss};
+    // A cut whose instant precedes the deletion of lost records must not count on their segments.
+    log::RemoteFigures intact = is_usable ? head->figures : log::RemoteFigures();
+    intact.start = std::max(intact.start, head->lost_end);
+    return TierPoint{head->committed, head->has_manifest, intact, has_loss};
 }
 
 bool TieredPartition::awaits_bucket(const replica::Partition& partition) const {
