@@ -140,14 +140,17 @@ class Verification:
                     f"--cluster-id={cluster.status()['clusterId']}", directory=cluster.folder / "copy/t-0")
 
     def unclean_election(self):
-        """The new leader's log ends in the middle of a remote segment."""
+        """The new leader's log parts from the bucket in the middle of a remote segment."""
         cluster = self.cluster
         first, second = cluster.brokers
         cluster.start()
         cluster.create_topic("--replica-assignment", "0:1", "--config", "unclean.leader.election.enable=true")
         cluster.write(6, 300)
         eventually(lambda: cluster.offset("latest-tiered") == 3, SECONDS, 0.05, what="the first segment is uploaded")
+        first.stop()
+        cluster.write(1, 300)
         second.stop()
+        first.start()
         cluster.write(2, 300)
         cluster.write(5)
         cluster.wait_for_bucket(13)
@@ -155,7 +158,7 @@ class Verification:
         second.start()
         eventually(lambda: cluster.offset("latest-tiered") == 5, SECONDS, 0.05, what="the bucket is cut back")
         cluster.write(3)
-        cluster.wait_for_bucket(9)
+        cluster.wait_for_bucket(10)
         self.expect("the former leader", 0, ["has set aside records", "no damage found, 1 note."], *self.bucket, "--read-records")
         second.stop()
         self.expect("the new leader", 0, ["no damage found."], *self.bucket, "--read-records", directory=second.data)

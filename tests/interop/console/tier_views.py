@@ -22,6 +22,7 @@ from harness.servers.tiered_cluster import SECONDS, TieredCluster
 from harness.waiting import eventually
 
 TOPICS = "kafka_server_brokertopicmetrics_"
+OF_BUCKET = {"millrace_broker_tier_bucket_failing", "millrace_broker_tier_bucket_expires_objects"}
 RULES = {rule["alert"]: rule for rule in yaml.safe_load((CHART / "files/alerts.yaml").read_text())["groups"][0]["rules"]
          if OF_TIER.search(rule["expr"])}
 
@@ -42,6 +43,9 @@ class Views:
     def metrics(self):
         return "".join(filter(OF_TIER.search, self.cluster.broker.admin("/metrics").splitlines(keepends=True)))
 
+    def names(self):
+        return {line.split()[0] for line in self.metrics().splitlines() if not line.startswith("#")}
+
     def holds(self, what, condition):
         eventually(condition, SECONDS, 0.1, what=what)
         self.checks.check(what, True)
@@ -59,8 +63,8 @@ class Views:
 
     def untiered(self):
         self.cluster.topics("--create", "--topic", "local").check_returncode()
-        self.checks.equal("an untiered broker has no metrics and no status", (self.metrics(), self.cluster.status().get("tier")),
-                          ("", None))
+        self.checks.equal("an untiered broker reports only on its bucket", (self.names(), self.cluster.status().get("tier")),
+                          (OF_BUCKET, None))
         self.page.load(self.console.address)
         self.page.go("#/topics")
         self.page.shows("local")
@@ -103,7 +107,7 @@ class Views:
         with subprocess.Popen(["kcat", "-b", cluster.addresses, "-C", "-t", "t", "-o", "beginning"], stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL) as consumer, contextlib.ExitStack() as stack:
             stack.callback(consumer.kill)
-            self.holds("all three alerts hold", lambda: self.alerts() == {"UploadsBehind", "BucketFails", "RemoteReadsFail"})
+            self.holds("all four alerts hold", lambda: self.alerts() == {"UploadsBehind", "BucketFails", "BucketUnusable", "RemoteReadsFail"})
         (problem,) = cluster.status()["tier"]["problems"]
         self.checks.check("the status names the bucket", problem["topic"] == "t" and str(cluster.bucket) in problem["message"], problem)
         self.page.shows("Partition 0 on broker 0 has a problem with the bucket", str(cluster.bucket))
@@ -119,7 +123,7 @@ class Views:
 
     def deleted(self):
         self.cluster.topics("--delete", "--topic", "t").check_returncode()
-        self.holds("the metrics go with the last tiered partition", lambda: not self.metrics())
+        self.holds("the metrics go with the last tiered partition", lambda: self.names() == OF_BUCKET)
 
 
 def main(binaries, pictures=None):
