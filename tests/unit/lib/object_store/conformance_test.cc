@@ -219,7 +219,7 @@ TEST_CASE("A plain store shows the versions of its objects, and no rule", "[stor
     REQUIRE(!must(rig->call<Listing>(&Store::list, "", "")).objects.at(0).version.empty());
     must(rig->remove({"a"}));
     const Observations& seen = rig->store().observed();
-    REQUIRE(seen.rules.all() == std::vector<std::string>());
+    REQUIRE(seen.rules.all().empty());
     REQUIRE((seen.reads.last_success && seen.writes.last_success && seen.removals.last_success));
 }
 
