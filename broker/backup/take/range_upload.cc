@@ -32,11 +32,12 @@ std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
     return count;
 }
 
-// Whether the log has the epoch of the last uploaded record at its offset.
+// Whether the log has the epoch of the last uploaded record at its offset. Deleted records that a
+// crash has brought back have no known epoch, and only their checksum is compared.
 bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, UploadResult& result) {
+    const std::int32_t epoch = log.epochs().epoch_at(order.from - 1);
     if (!order.has_last_epoch || order.from <= log.log_start_offset() ||
-        (order.from <= log.high_watermark() &&
-         log.epochs().epoch_at(order.from - 1) == order.last_epoch)) {
+        (order.from <= log.high_watermark() && (epoch == order.last_epoch || epoch < 0))) {
         return false;
     }
     const log::EpochEnd end = log.epochs().end_of(order.last_epoch, log.log_end_offset());
