@@ -107,7 +107,7 @@ class Views:
         with subprocess.Popen(["kcat", "-b", cluster.addresses, "-C", "-t", "t", "-o", "beginning"], stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL) as consumer, contextlib.ExitStack() as stack:
             stack.callback(consumer.kill)
-            self.holds("all four alerts hold", lambda: self.alerts() == {"UploadsBehind", "BucketFails", "BucketUnusable", "RemoteReadsFail"})
+            self.holds("four alerts hold", lambda: self.alerts() == {"UploadsBehind", "BucketFails", "BucketUnusable", "RemoteReadsFail"})
         (problem,) = cluster.status()["tier"]["problems"]
         self.checks.check("the status names the bucket", problem["topic"] == "t" and str(cluster.bucket) in problem["message"], problem)
         self.page.shows("Partition 0 on broker 0 has a problem with the bucket", str(cluster.bucket))
