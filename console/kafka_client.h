@@ -8,6 +8,7 @@
 
 #include "console/call.h"
 #include "lib/kafka/admin/call.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::console {
 

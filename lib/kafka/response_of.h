@@ -8,7 +8,6 @@
 #include "lib/kafka/events.h"
 #include "lib/kafka/groups.h"
 #include "lib/kafka/handshake.h"
-#include "lib/kafka/links.h"
 #include "lib/kafka/log_dirs.h"
 #include "lib/kafka/metadata.h"
 #include "lib/kafka/produce_fetch.h"
@@ -19,7 +18,15 @@
 
 namespace millrace::kafka {
 
-// Most modules precompile this header, and a change of backup.schema need not rebuild them.
+// Most modules precompile this header, and a change of our own requests need not rebuild them.
+struct AlterLinkRequest;
+struct AlterLinkResponse;
+struct DescribeLinksRequest;
+struct DescribeLinksResponse;
+struct ReportMirrorsRequest;
+struct ReportMirrorsResponse;
+struct CommitLinkOffsetsRequest;
+struct CommitLinkOffsetsResponse;
 struct DescribeBackupRequest;
 struct DescribeBackupResponse;
 struct RunBackupCommandRequest;

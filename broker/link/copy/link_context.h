@@ -9,6 +9,7 @@
 #include "broker/link/copy/mirror_writer.h"
 #include "broker/link/partition/mirror_set.h"
 #include "lib/kafka/admin/call.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::broker::link {
 

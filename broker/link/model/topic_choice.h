@@ -7,6 +7,7 @@
 #include "broker/link/model/link_settings.h"
 #include "broker/link/partition/mirror_set.h"
 #include "broker/metadata/metadata_cache.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::broker::link {
 

@@ -12,6 +12,7 @@
 #include "broker/link/partition/log_rewind.h"
 #include "lib/base/backoff.h"
 #include "lib/kafka/client/client.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::broker::mirror {
 

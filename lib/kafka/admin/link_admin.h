@@ -5,6 +5,7 @@
 
 #include "lib/kafka/client/cluster_client.h"
 #include "lib/kafka/link_terms.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::kafka {
 
