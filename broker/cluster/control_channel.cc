@@ -1,5 +1,6 @@
 #include "broker/cluster/control_channel.h"
 
+#include "broker/controller/staying_replicas.h"
 #include "lib/base/log.h"
 #include "lib/kafka/error_code.h"
 
@@ -112,7 +113,16 @@ void ControlChannel::answered(const Result<kafka::ResponseOf<Request>>& response
     }
     pump();
     if constexpr (std::is_same_v<Request, kafka::OffsetForLeaderEpochRequest>) {
-        x_options.on_log_ends(std::get<Request>(request), &*response);
+        const auto tell = [this, asked = std::get<Request>(request), answer = *response] {
+            if (!x_retired) {
+                x_options.on_log_ends(asked, &answer);
+            }
+        };
+        if (controller::has_unfinished_reads(*response)) {  // the controller asks again at once
+            x_loop.run_after(kRetryPause, x_life.guard(tell));
+        } else {
+            tell();
+        }
     } else if (response->error_code != 0) {
         const kafka::ErrorCode error = kafka::error_from_wire(response->error_code);
         log_warning(

@@ -46,6 +46,9 @@ struct PartitionInfo {
     std::int32_t epoch_floor = 0;             // that of its topic
     // The leader epoch and the leader of the last event about an unclean election.
     std::pair<std::int32_t, std::int32_t> reported_unclean{-1, -1};
+    // The leader epochs of the unanswered and of the finished read of staying_replicas.h.
+    std::int32_t read_asked_in_epoch = -1;
+    std::int32_t read_in_epoch = -1;
 
     bool is_compared() const {
         return comparison && state && comparison->leader_epoch() == state->leader_epoch;

@@ -4,6 +4,7 @@
 
 #include "broker/controller/log_elections.h"
 #include "broker/controller/partition_events.h"
+#include "broker/controller/staying_replicas.h"
 #include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
@@ -507,6 +508,9 @@ ControlEffects Controller::log_ends_answered(std::int32_t broker_id,
                                              const kafka::OffsetForLeaderEpochRequest& request,
                                              const kafka::OffsetForLeaderEpochResponse* response) {
     record_log_ends(x_context, broker_id, request, response);
+    if (response != nullptr) {
+        record_whole_reads(x_context, request, *response);
+    }
     return finish();
 }
 

@@ -111,8 +111,10 @@ void LiveBrokers::remove_dead_brokers() {
                 if (LogComparison* interrupted = x_context.state.comparison(at)) {
                     interrupted->forget(id);
                     x_partitions.tell_leader(id, at);
-                    x_context.dirty.insert(at.topic);
                 }
+                auto& partitions = x_context.state.topic(at.topic)->partitions;
+                partitions.at(at.partition.value()).read_asked_in_epoch = -1;
+                x_context.dirty.insert(at.topic);
             }
         }
     }

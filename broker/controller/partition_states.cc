@@ -5,6 +5,7 @@
 
 #include "broker/controller/log_elections.h"
 #include "broker/controller/partition_events.h"
+#include "broker/controller/staying_replicas.h"
 #include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
@@ -57,7 +58,7 @@ void PartitionStates::reconcile_topic(const std::string& name, TopicInfo& topic)
     NextStates next;
     Moves arrivals;
     const bool can_write_node = !topic.node_being_written && !topic.is_node_too_large;
-    for (const auto& [number, partition] : topic.partitions) {
+    for (auto& [number, partition] : topic.partitions) {
         if (next.size() >= x_context.options.partitions_per_step) {
             break;  // the outcome of these writes marks the topic again
         }
@@ -74,7 +75,9 @@ void PartitionStates::reconcile_topic(const std::string& name, TopicInfo& topic)
                 next.emplace_back(number, *std::move(state));
             }
         } else if (is_reassigned(partition.assignment) && can_write_node) {
-            if (auto move = arrival(partition.state, x_context.election_input(topic, partition))) {
+            auto move = arrival(partition.state, x_context.election_input(topic, partition));
+            if (move && may_remove_replicas(x_context, {name, kafka::PartitionId(number)},
+                                            partition, move->state->leader)) {
                 arrivals.emplace(number, *std::move(move));
             }
         }

@@ -3,6 +3,8 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
+#include "broker/controller/staying_replicas.h"
+#include "broker/log/directory/scrub.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/log/partition/time_search.h"
 #include "broker/replica/damage_notices.h"
@@ -342,6 +344,13 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
     return true;
 }
 
+// Answers the controller's question of staying_replicas.h. It waits for a replica that is offline.
+bool has_read_whole_log(Services& services, const kafka::TopicPartition& id) {
+    const replica::Partition* held = services.replicas.find(id);
+    return held != nullptr && !held->log().failed() &&
+           services.replicas.mover().directory_of(id)->scrub().has_read_whole(id, held->log());
+}
+
 }  // namespace
 
 void handle_list_offsets(Services& services, ListOffsetsRequest request,
@@ -370,6 +379,12 @@ void handle_offset_for_leader_epoch(Services& services, kafka::OffsetForLeaderEp
                 if (auto* held = services.replicas.find(topic.topic, asked.partition)) {
                     held->set_needed_until(services.loop.now() + replica::kDamageNoticeValidity);
                 }
+            }
+            if (is_broker && asked.leader_epoch == controller::kWholeReadEpoch &&
+                !has_read_whole_log(services, {topic.topic, kafka::PartitionId(asked.partition)})) {
+                answer.error_code = wire_code(ErrorCode::reassignment_in_progress);
+                call.exempt_from_request_quota();
+                continue;
             }
             // Before version 3 every request has the id of the debugging consumer.
             if (call.version() >= 3 && request.replica_id == kDebuggingConsumer &&

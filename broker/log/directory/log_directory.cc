@@ -218,7 +218,7 @@ std::uint64_t LogDirectory::size_bytes() const {
 const SpaceFigures& LogDirectory::space() const {
     return x_state->space().figures();
 }
-const Scrub& LogDirectory::scrub() const {
+Scrub& LogDirectory::scrub() const {
     return x_state->scrub;
 }
 const std::shared_ptr<SpaceLedger>& LogDirectory::ledger() const {

@@ -63,7 +63,7 @@ class LogDirectory {
     // Counts a stray directory that was made for one of its logs. It may be known already.
     void note_stray(std::string path);
     journal::Figures journal_figures() const;
-    const Scrub& scrub() const;
+    Scrub& scrub() const;
     // As last measured; see refresh_space.
     const SpaceFigures& space() const;
     const std::shared_ptr<SpaceLedger>& ledger() const;

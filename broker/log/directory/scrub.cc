@@ -21,6 +21,9 @@ constexpr std::int64_t kScrubIdleMillis = 3'600'000;
 constexpr std::int64_t kScrubRecentMillis = 60'000;
 constexpr Duration kListingPassPause = 30s;
 constexpr Duration kListingPausePerSegment = 5ms;
+constexpr Duration kWholeReadForgottenAfter = 60s;
+// In this time damage is repaired, or the other replicas learn that they must keep their records.
+constexpr Duration kWholeReadRepairWait = 5s;
 
 struct ScrubRead {
     std::int64_t offset = 0;
@@ -203,6 +206,57 @@ void Scrub::read(PartitionLog& log) {
             x_progress->offset = done->offset;
             step_after(pause);
         }));
+}
+
+bool Scrub::has_read_whole(const TopicPartition& partition, const PartitionLog& log) {
+    const Instant now = x_home.runtime().loop.now();
+    const WholeRead fresh{log.local_start_offset(), log.log_end_offset(), now, now};
+    WholeRead& whole = x_whole_reads.try_emplace(partition, fresh).first->second;
+    if (now - std::exchange(whole.asked_at, now) > kWholeReadForgottenAfter) {
+        whole = fresh;
+    }
+    if (whole.offset >= whole.end_offset &&
+        (log.damage().empty() || now - whole.read_at > kWholeReadRepairWait)) {
+        x_whole_reads.erase(partition);
+        return true;
+    }
+    continue_whole_reads();
+    return false;
+}
+
+// After a read that fails, as when the queue of reads is full, the next question continues.
+void Scrub::continue_whole_reads() {
+    for (auto at = x_whole_reads.begin(); at != x_whole_reads.end() && !x_is_reading_whole;) {
+        auto& [partition, whole] = *at;
+        PartitionLog* log = x_logs.find(DirectoryLogs::Kind::current, partition);
+        if (log == nullptr ||
+            x_home.runtime().loop.now() - whole.asked_at > kWholeReadForgottenAfter) {
+            at = x_whole_reads.erase(at);
+            continue;
+        }
+        ++at;
+        whole.offset = std::max(whole.offset, log->local_start_offset());
+        whole.end_offset = std::min(whole.end_offset, log->log_end_offset());
+        if (whole.offset >= whole.end_offset) {
+            continue;
+        }
+        x_is_reading_whole = true;
+        const auto done = std::make_shared<ScrubRead>(whole.offset);
+        log->look_up(
+            {.first_offset = whole.offset, .last_offset = whole.offset, .is_large = true},
+            [done](LogView& view) { return scrub_range(view, *done); },
+            x_life.guard([this, done, id = partition](const Status& status) {
+                x_is_reading_whole = false;
+                x_read_bytes += done->bytes;
+                if (const auto found = x_whole_reads.find(id);
+                    status && found != x_whole_reads.end()) {
+                    found->second.offset = done->offset;
+                    found->second.read_at = x_home.runtime().loop.now();
+                    continue_whole_reads();
+                }
+            }));
+        return;
+    }
 }
 
 // A checkpoint that cannot be written only makes the next start repeat some reads.

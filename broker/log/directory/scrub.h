@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "broker/log/directory/directory_logs.h"
@@ -26,7 +27,18 @@ class Scrub {
     std::uint64_t remaining_bytes() const;
     bool is_overdue() const;
 
+    // Reads a whole log at once, also while the scrub is off. To be called until it returns true;
+    // the read ends when the calls do.
+    bool has_read_whole(const TopicPartition& partition, const PartitionLog& log);
+
  private:
+    struct WholeRead {
+        std::int64_t offset = 0;
+        std::int64_t end_offset = 0;
+        Instant asked_at{};
+        Instant read_at{};
+    };
+
     const ScrubOptions& options() const { return x_home.options().scrub; }
     std::int64_t now_millis() const;
     void step_after(Duration pause);
@@ -36,6 +48,7 @@ class Scrub {
     PartitionLog* next_log();
     void read(PartitionLog& log);
     void save();
+    void continue_whole_reads();
 
     DirectoryHome& x_home;
     DirectoryLogs& x_logs;
@@ -45,6 +58,8 @@ class Scrub {
     std::optional<std::uint64_t> x_pass_bytes;
     std::uint64_t x_read_bytes = 0;
     Instant x_next_save{};
+    std::map<TopicPartition, WholeRead> x_whole_reads;
+    bool x_is_reading_whole = false;
     runtime::Life x_life;
 };
 

@@ -123,6 +123,15 @@ class LostFiles(unittest.TestCase):
         eventually(lambda: not (self.intact.data / "t-0").exists(), what="the replica is removed")
         self.assertEqual(len(list(self.intact.data.glob("t-0.*-stray/*.log"))), len(self.segments) - 1)
 
+    def test_a_lower_replication_factor_with_damage_that_nobody_has_read(self):
+        self.begin()
+        self.segments[1].write_bytes(self.segments[1].read_bytes().replace(b"xxxx", b"xyxx", 1))
+        self.restart()
+        call(self.intact, "AlterPartitionReassignments", 0, timeout_ms=15000,
+             topics=[{"name": "t", "partitions": [{"partition_index": 0, "replicas": [self.harmed.id]}]}])
+        eventually(lambda: not (self.intact.data / "t-0").exists(), what="the replica is removed")
+        self.check_repairs(1, VALUES)
+
     def test_the_directory_of_a_running_broker(self):
         self.begin()
         self.restart()
