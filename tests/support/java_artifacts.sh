@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# java_artifacts.sh zookeeper|zookeeper-tests|kafka|kafka-streams|curator|solr|hbase|avro: prints the folder with the jars of the Java server, of
+# java_artifacts.sh zookeeper|zookeeper-tests|kafka|kafka-streams|curator|solr|hbase|avro|debezium|flink: prints the folder with the jars of the Java server, of
 # ZooKeeper's own tests, of Kafka Streams and Connect's file connectors, or of the library that Curator or Avro is, or that Solr or HBase uses for
 # ZooKeeper, and of what it needs at run time.
 # Fetched with Maven on the first call and kept in ${MILLRACE_CACHE:-$HOME/.cache/millrace}/java; one folder for each version.
 # ZOOKEEPER_VERSION, KAFKA_VERSION and CURATOR_VERSION choose another one. Exit 77 (skipped) without a JDK or Maven.
 set -euo pipefail
 
-product=${1:?usage: java_artifacts.sh zookeeper|zookeeper-tests|kafka|curator|solr|hbase|avro}
+product=${1:?usage: java_artifacts.sh zookeeper|zookeeper-tests|kafka|curator|solr|hbase|avro|debezium|flink}
 cache=${MILLRACE_CACHE:-$HOME/.cache/millrace}/java
 case $product in
   zookeeper | zookeeper-tests) version=${ZOOKEEPER_VERSION:-3.9.5} ;;
@@ -15,6 +15,8 @@ case $product in
   solr) version=9.7.0 ;;
   hbase) version=2.6.1 ;;
   avro) version=1.12.1 ;;
+  debezium) version=3.7.1.Final ;;
+  flink) version=2.2.1 ;;
   *) echo "java_artifacts.sh: no product named $product" >&2; exit 2 ;;
 esac
 jars=$cache/$product-$version
@@ -75,6 +77,14 @@ artifacts_of() {
     avro)
       echo "org.apache.avro:avro:$version"
       echo "org.slf4j:slf4j-nop:2.0.17"
+      ;;
+    debezium)
+      echo "io.debezium:debezium-connector-postgres:$version"
+      ;;
+    flink)
+      printf "org.apache.flink:%s:$version\n" flink-clients flink-streaming-java flink-connector-base
+      echo "org.apache.flink:flink-connector-kafka:5.0.0-2.2"
+      echo "org.slf4j:slf4j-reload4j:1.7.36"
       ;;
     curator)
       echo "org.apache.curator:curator-recipes:$version"

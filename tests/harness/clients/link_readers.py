@@ -1,17 +1,14 @@
 """Consumers of Java, librdkafka and franz-go as processes. Each prints "name topic partition offset value" for every record."""
-import os
-import shutil
 import subprocess
 import sys
 
 from harness.clients.aged_router import PATIENCE_SECONDS
+from harness.clients.go_programs import go_program
 from harness.kafka_servers import kafka_logging
 from harness.paths import CLIENT_SOURCES
 from harness.scenarios.aged_ledger import place_of
 from harness.servers.sites import SMALL_JVM
 from harness.zk_servers import java_command
-
-GO_MODULE = "module check\n\ngo 1.21\n\nrequire github.com/twmb/franz-go v1.21.7\n"
 
 
 class Program:
@@ -70,11 +67,5 @@ def kcat_reader(stack, folder, name, topic):
 
 def go_reader(stack, folder, group, topic):
     """None when Go is not installed."""
-    go = shutil.which("go", path=f"{os.environ['PATH']}:/usr/local/go/bin")
-    if go is None:
-        return None
-    (folder / "go").mkdir()
-    (folder / "go/go.mod").write_text(GO_MODULE)
-    shutil.copy(CLIENT_SOURCES / "franz_reader.go", folder / "go")
-    subprocess.run([go, "build", "-mod=mod", "-trimpath", "-o", "reader"], cwd=folder / "go", check=True)
-    return Program(stack, folder, group, lambda addresses: [folder / "go/reader", addresses, group, topic])
+    reader = go_program("franz_reader", "github.com/twmb/franz-go v1.21.7")
+    return reader and Program(stack, folder, group, lambda addresses: [reader, addresses, group, topic])

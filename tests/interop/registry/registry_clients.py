@@ -8,54 +8,23 @@ Usage: registry_clients.py BIN
 import importlib
 import json
 import os
-import shutil
 import subprocess
 import sys
 import threading
 
+from harness.clients.confluent_serdes import prefer_packages, serdes
+from harness.clients.go_programs import go_program
 from harness.kafka_servers import SKIPPED
 from harness.paths import CLIENT_SOURCES, SUPPORT
-from harness.servers.registry_process import Registry, avro_record, writer_among
+from harness.servers.registry_process import Registry, writer_among
 from harness.servers.rig import run_parts
 from harness.waiting import eventually
 
 KILLS = 3
 FORMATS = "avro", "json", "protobuf"
-VALUE = {"price": {"cents": 250}}
 # The client repeats each request to a dead replica before it tries the next one.
 SETTINGS = {"timeout": 40, "retries.wait.ms": 10}
 PACKAGES = {}
-
-
-def order_class(name):
-    """A Protobuf message that imports one of ours and one that is built in."""
-    from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, timestamp_pb2
-    pool = descriptor_pool.DescriptorPool()
-    pool.AddSerializedFile(timestamp_pb2.DESCRIPTOR.serialized_pb)
-    pool.Add(descriptor_pb2.FileDescriptorProto(name="shop/money.proto", package="shop", syntax="proto3", message_type=[
-        dict(name="Money", field=[dict(name="cents", number=1, type="TYPE_INT32")])]))
-    pool.Add(descriptor_pb2.FileDescriptorProto(
-        name=f"{name}.proto", package="shop", syntax="proto3", dependency=["shop/money.proto", "google/protobuf/timestamp.proto"],
-        message_type=[dict(name="First"), dict(name=name, field=[
-            dict(name="price", number=1, type="TYPE_MESSAGE", type_name=".shop.Money"),
-            dict(name="at", number=2, type="TYPE_MESSAGE", type_name=".google.protobuf.Timestamp")])]))
-    return message_factory.GetMessageClass(pool.FindMessageTypeByName(f"shop.{name}"))
-
-
-def serdes(kind, name, writing, reading):
-    """A serializer for a new schema, a deserializer that does not know it, and a value."""
-    from confluent_kafka.schema_registry import Schema, SchemaReference, avro, json_schema, protobuf
-    if kind == "protobuf":
-        order = order_class(name)
-        return protobuf.ProtobufSerializer(order, writing), protobuf.ProtobufDeserializer(order, {}, reading), order(**VALUE)
-    if kind == "avro":
-        writing.register_schema("money-avro", Schema(avro_record("Money", {"name": "cents", "type": "int"}), "AVRO"))
-        schema = Schema(avro_record(name, {"name": "price", "type": "Money"}), "AVRO", [SchemaReference("Money", "money-avro", 1)])
-        return avro.AvroSerializer(writing, schema), avro.AvroDeserializer(reading), VALUE
-    writing.register_schema("money-json", Schema('{"type": "object", "properties": {"cents": {"type": "integer"}}}', "JSON"))
-    schema = Schema(json.dumps({"title": name, "type": "object", "properties": {"price": {"$ref": "money.json"}}}), "JSON",
-                    [SchemaReference("money.json", "money-json", 1)])
-    return json_schema.JSONSerializer(schema, writing), json_schema.JSONDeserializer(None, schema_registry_client=reading), VALUE
 
 
 def round_trip(kind, name, urls):
@@ -73,16 +42,8 @@ def round_trip(kind, name, urls):
         return data
 
 
-def build_sr(folder):
-    folder.mkdir()
-    shutil.copy(CLIENT_SOURCES / "registry_sr.go", folder)
-    (folder / "go.mod").write_text("module check\n\ngo 1.24\n\nrequire github.com/twmb/franz-go/pkg/sr v1.5.0\n")
-    subprocess.run([PACKAGES["go"], "build", "-o", "sr"], cwd=folder, check=True, env={**os.environ, "GOFLAGS": "-mod=mod"})
-    return folder / "sr"
-
-
 def killed_writers(rig):
-    sr = build_sr(rig.folder / "go")
+    sr = PACKAGES["sr"]
     cluster, _ = rig.on_directory()
     replicas = [Registry(rig.stack, rig.binaries, rig.folder, cluster.addresses) for _ in range(3)]
     urls = [each.url for each in replicas]
@@ -133,16 +94,14 @@ def killed_writers(rig):
 
 
 def main():
-    PACKAGES["go"] = shutil.which("go", path=f"{os.environ['PATH']}:/usr/local/go/bin")
+    PACKAGES["sr"] = go_program("registry_sr", "github.com/twmb/franz-go/pkg/sr v1.5.0")
     for name in "serializers", "serializers-js":
         fetched = subprocess.run([SUPPORT / "client_packages.sh", name], stdout=subprocess.PIPE, text=True, check=False)
         PACKAGES[name] = fetched.stdout.strip()
     if not all(PACKAGES.values()):
         print("skipped: it needs Go, and Confluent's clients for Python and JavaScript")
         return SKIPPED
-    # The client needs newer packages than those of the system, so its own must come first.
-    if PACKAGES["serializers"] not in (path := os.environ["PYTHONPATH"]).split(":"):
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "PYTHONPATH": f"{PACKAGES['serializers']}:{path}"})
+    prefer_packages(PACKAGES["serializers"])
     for module in "avro", "json_schema", "protobuf":
         importlib.import_module(f"confluent_kafka.schema_registry.{module}")
     return run_parts("registry_clients", [killed_writers], sys.argv[1], [])
