@@ -4,6 +4,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/topic_name.h"
@@ -133,6 +134,10 @@ void GroupService::append(const group::Append& append) {
         if (!record.topic_id.is_zero()) {
             made.headers.push_back({group::kTopicIdHeader, BytesView(record.topic_id.bytes)});
         }
+        const std::string linked = std::to_string(record.linked);
+        if (record.linked >= 0) {
+            made.headers.push_back({group::kLinkedHeader, as_bytes(linked)});
+        }
         builder.add(made);
     }
     x_logs.append(
@@ -179,9 +184,12 @@ Status GroupService::replay(std::int32_t partition, const kafka::BatchView& batc
         return {};
     }
     kafka::Uuid topic_id;
+    std::int64_t linked = -1;
     for (const auto& [name, value] : record.headers) {
         if (name == group::kTopicIdHeader && value && value->size() == topic_id.bytes.size()) {
             std::ranges::copy(*value, topic_id.bytes.begin());
+        } else if (name == group::kLinkedHeader && value) {
+            linked = parse_integer<std::int64_t>(as_text(*value)).value_or(-1);
         }
     }
     return x_core.replay(partition, {.batch_offset = batch.base_offset().value(),
@@ -189,7 +197,8 @@ Status GroupService::replay(std::int32_t partition, const kafka::BatchView& batc
                                      .producer_id = batch.producer_id().value(),
                                      .key = *record.key,
                                      .value = record.value,
-                                     .topic_id = topic_id});
+                                     .topic_id = topic_id,
+                                     .linked = linked});
 }
 
 void GroupService::resign(std::int32_t partition, std::optional<std::int32_t> leader_epoch) {

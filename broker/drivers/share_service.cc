@@ -165,6 +165,9 @@ void ShareService::administer(Administration task) {
     };
     const auto attempt = std::make_shared<Attempt>(Attempt{std::move(task)});
     const auto step = [&attempt](group::ShareGroup& found, group::Step& now) {
+        if (attempt->task.overrides_members) {
+            found.dismiss_members(now, group::Cause::log_cut);
+        }
         attempt->is_busy = found.size() == 0 && found.is_changing_state();
         if (found.size() > 0 || attempt->is_busy) {
             return;

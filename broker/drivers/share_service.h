@@ -41,6 +41,7 @@ class ShareService {
                                                      const group::ClusterView&)>
             choose;
         std::function<void(const group::StoredResponse&, const group::ShareStateChange&)> then;
+        bool overrides_members = false;  // they are removed first
     };
     void administer(Administration task);
     // Deletes the state of a share group, and then the group.

@@ -376,6 +376,8 @@ void Coordinator::store_commit(Token token, const CommitRequest& request, Append
         value.offset = each.offset;
         value.leader_epoch = each.leader_epoch;
         value.metadata = each.metadata;
+        const CommittedOffset* before = find_value(group.offsets().committed(), each.at);
+        value.linked = each.linked.value_or(before == nullptr ? -1 : before->value.linked);
         value.commit_timestamp = each.commit_timestamp.value_or(append.timestamp.millis);
         if (request.retention_ms) {
             value.expire_timestamp = append.timestamp.millis + *request.retention_ms;

@@ -46,6 +46,7 @@ struct LoadedRecord {
     BytesView key;
     std::optional<BytesView> value;  // nullopt: a tombstone
     kafka::Uuid topic_id = {};       // from the header kTopicIdHeader
+    std::int64_t linked = -1;        // from kLinkedHeader
 };
 
 struct GroupSummary {

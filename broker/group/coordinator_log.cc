@@ -118,6 +118,7 @@ Status Coordinator::replay(std::int32_t partition, const LoadedRecord& record) {
     if (record.value) {
         OffsetValue value = TRY(decode_offset_value(*record.value));
         value.topic_id = value.topic_id.is_zero() ? record.topic_id : value.topic_id;
+        value.linked = record.linked;
         offsets.emplace(*offset, CommittedOffset{std::move(value), record.batch_offset});
     } else if (!record.transactional) {
         // As in Kafka 4 and after compaction, a later commit marker does not bring the offset back.

@@ -22,6 +22,7 @@ struct GroupRecord {
     Bytes key;
     std::optional<Bytes> value;
     kafka::Uuid topic_id = {};  // unless it is zero, it goes into the header kTopicIdHeader
+    std::int64_t linked = -1;   // unless it is negative, it goes into kLinkedHeader
 };
 
 struct Respond {

@@ -217,6 +217,9 @@ void Group::force_classic(Step& step) {
 }
 
 ErrorCode Group::check_commit(const CommitRequest& request, bool transactional, Step& step) {
+    if (request.overrides_members) {
+        return ErrorCode::none;
+    }
     if (x_classic) {
         return x_classic->check_commit(request, transactional, step);
     }

@@ -36,6 +36,7 @@ constexpr std::array<CauseWords, kCauseCount> kCauseWords{{
     {"rebalance_timeout",
      "has not finished its part of a rebalance within its timeout (max.poll.interval.ms)"},
     {"level_lowered", "uses a protocol whose feature level was lowered"},
+    {"log_cut", "must join again, because a cluster link has cut a log"},
     {"too_large", "exceeds group.max.size, or max.message.bytes of the offsets topic"},
     {"partitions", "has other partitions to assign"},
     {"converted", "has changed its protocol"},

@@ -25,6 +25,7 @@ enum class Cause : std::uint8_t {
     session_timeout,
     rebalance_timeout,
     level_lowered,
+    log_cut,
     too_large,
     partitions,
     converted,

@@ -98,6 +98,8 @@ FetchResponse Offsets::fetch(const FetchRequest& request) const {
             fetched.leader_epoch = found->second.value.leader_epoch;
             fetched.metadata = found->second.value.metadata;
             fetched.topic_id = found->second.value.topic_id;
+            fetched.linked = found->second.value.linked;
+            fetched.commit_timestamp = found->second.value.commit_timestamp;
         }
         fetched.at = std::move(at);
         response.offsets.push_back(std::move(fetched));

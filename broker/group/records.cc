@@ -65,7 +65,8 @@ Bytes encode_offset_value(const OffsetValue& value) {
 GroupRecord offset_record(const OffsetKey& key, OffsetValue value, GroupType type) {
     const kafka::Uuid in_header =
         type == GroupType::classic ? std::exchange(value.topic_id, {}) : kafka::Uuid();
-    return {encode_offset_key(key), encode_offset_value(value), in_header};
+    const std::int64_t linked = std::exchange(value.linked, -1);
+    return {encode_offset_key(key), encode_offset_value(value), in_header, linked};
 }
 
 Bytes encode_group_key(const std::string& group_id) {

@@ -64,6 +64,8 @@ using MemberValue = kafka::GroupMetadataValue::Member;
 // Monitors such as Burrow cannot read values of version 4. So the offset of a classic group keeps
 // version 3, and has its topic id in this header of the record, which other readers ignore.
 inline constexpr std::string_view kTopicIdHeader = "topic.id";
+// The offset that a cluster link has last set, as decimal text. Later commits carry it on.
+inline constexpr std::string_view kLinkedHeader = "link.offset";
 GroupRecord offset_record(const OffsetKey& key, OffsetValue value, GroupType type);
 
 Bytes encode_offset_key(const OffsetKey& key);

@@ -149,8 +149,8 @@ struct OffsetCommit {
     std::int64_t offset = -1;
     std::int32_t leader_epoch = -1;
     std::string metadata;
-    std::optional<std::int64_t>
-        commit_timestamp;  // v1 only, milliseconds; else the coordinator's clock
+    std::optional<std::int64_t> commit_timestamp;  // v1 only, in ms; else the coordinator's clock
+    std::optional<std::int64_t> linked = {};       // only from a cluster link
 };
 
 struct CommitRequest {
@@ -164,6 +164,7 @@ struct CommitRequest {
     bool knows_member_epochs = false;
     events::Asker by = {};  // only of a commit from outside the group, which may be a reset
     bool is_from_tool = false;
+    bool overrides_members = false;  // the records that they have read are gone
 };
 
 // A commit inside a transaction: invisible until the transaction's marker arrives.
@@ -184,6 +185,8 @@ struct FetchedOffset {
     std::string metadata;
     ErrorCode error = ErrorCode::none;
     kafka::Uuid topic_id = {};  // at the time of the commit; zero if it was not stored
+    std::int64_t linked = -1;
+    std::int64_t commit_timestamp = -1;
 };
 
 struct FetchRequest {

@@ -317,9 +317,9 @@ ShareGroup::Members::iterator ShareGroup::remove_member(Members::iterator member
     return member;
 }
 
-void ShareGroup::dismiss_members(Step& step) {
+void ShareGroup::dismiss_members(Step& step, Cause cause) {
     while (!x_members.empty()) {
-        remove_member(x_members.begin(), Cause::level_lowered, step);
+        remove_member(x_members.begin(), cause, step);
     }
 }
 

@@ -33,7 +33,7 @@ class ShareGroup final : public ModernGroup {
                                                  const std::string& client_host, Step& step);
     // Topics have their ids, and no names yet.
     kafka::ShareGroupDescribeResponse::Group describe() const;
-    void dismiss_members(Step& step);
+    void dismiss_members(Step& step, Cause cause = Cause::level_lowered);
 
     const ShareTopics& topics() const { return x_topics; }
     void forget_topics(const std::set<kafka::Uuid>& topic_ids, Step& step);

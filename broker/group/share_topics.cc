@@ -14,11 +14,14 @@ Bytes ShareTopics::encode() const {
     for (const auto& [id, topic] : x_topics) {
         if (!topic.initializing.empty()) {
             value.initializing_topics.push_back(
-                {id, topic.name, {topic.initializing.begin(), topic.initializing.end()}});
+                {id, topic.name, {topic.initializing.begin(), topic.initializing.end()}, {}});
         }
         if (!topic.initialized.empty()) {
             value.initialized_topics.push_back(
-                {id, topic.name, {topic.initialized.begin(), topic.initialized.end()}});
+                {id, topic.name, {topic.initialized.begin(), topic.initialized.end()}, {}});
+            for (const auto& [partition, offset] : topic.linked) {
+                value.initialized_topics.back().linked.push_back({partition, offset});
+            }
         }
         if (topic.is_deleting()) {
             value.deleting_topics.push_back({id, topic.name});
@@ -40,6 +43,9 @@ Result<ShareTopics> ShareTopics::decode(BytesView value) {
             topic.name = stored.topic_name;
             (list == &read.initialized_topics ? topic.initialized : topic.initializing)
                 .insert(stored.partitions.begin(), stored.partitions.end());
+            for (const auto& linked : stored.linked) {
+                topic.linked[linked.partition] = linked.offset;
+            }
         }
     }
     return result;
@@ -73,6 +79,10 @@ Assignment ShareTopics::initialized() const {
         }
     }
     return all;
+}
+
+std::int64_t ShareTopics::linked(const kafka::Uuid& topic_id, std::int32_t partition) const {
+    return value_or(x_topics.at(topic_id).linked, partition, -1);
 }
 
 ShareTopics::Partitions ShareTopics::missing(const PartitionCounts& counts) const {
@@ -164,6 +174,10 @@ bool ShareTopics::finish(const ShareStateChange& change) {
         if (is_done && topic != x_topics.end() &&
             topic->second.initializing.erase(item.partition) > 0) {
             topic->second.initialized.insert(item.partition);
+            has_changed = true;
+        }
+        if (item.linked >= 0 && item.error == ErrorCode::none && topic != x_topics.end()) {
+            topic->second.linked[item.partition] = item.linked;
             has_changed = true;
         }
     }

@@ -27,6 +27,7 @@ struct ShareStateChange {
         std::int32_t partition = 0;
         std::int64_t start_offset = -1;
         ErrorCode error = ErrorCode::coordinator_not_available;  // until it is performed
+        std::int64_t linked = -1;                                // only from a cluster link
     };
 
     Kind kind = Kind::start;
@@ -50,6 +51,8 @@ class ShareTopics {
     std::size_t partition_count() const;
     std::size_t count_new(const Partitions& partitions) const;
     Assignment initialized() const;
+    // The start offset that a cluster link has last set in an initialized partition, or -1.
+    std::int64_t linked(const kafka::Uuid& topic_id, std::int32_t partition) const;
     // The partitions of these topics that are not initialized. Those that were added to a topic start
     // at offset 0, so that the group does not skip their first records.
     Partitions missing(const PartitionCounts& counts) const;
@@ -70,6 +73,7 @@ class ShareTopics {
         std::string name;
         std::set<std::int32_t> initializing;
         std::set<std::int32_t> initialized;
+        std::map<std::int32_t, std::int64_t> linked;
 
         bool is_deleting() const { return initializing.empty() && initialized.empty(); }
     };

@@ -498,7 +498,9 @@ void Node::update_listeners() {
 settings::TopicSettings Node::topic_settings(const std::string& topic) const {
     auto own = settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
     own.log.tier_delete_delay_ms = to_millis(settings().tier.delete_delay);
-    own.log.mirror = x_links == nullptr ? log::MirrorRole::none : x_links->role_of(topic);
+    if (x_links != nullptr) {
+        x_links->set_role(topic, own.log);
+    }
     if (backup::restore_floor(x_configs.of(topic_entity(topic))) > 0) {
         own.log.mirror = log::MirrorRole::restoring;
     }

@@ -1,9 +1,12 @@
-// Writes the offsets that a link has read at its source into the groups that this broker
-// coordinates, and lowers offsets that lie beyond the end of a copy.
+// Compares the positions that a link has read at its source with those of the groups that this broker
+// coordinates, and writes those that follow. It also lowers positions beyond the end of a copy.
 #include <map>
 
 #include "broker/api/call/handlers.h"
-#include "broker/drivers/group_service.h"
+#include "broker/drivers/share_service.h"
+#include "lib/base/collections.h"
+#include "lib/kafka/link_positions.h"
+#include "lib/kafka/links.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
 
@@ -11,115 +14,267 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::CommitLinkOffsetsRequest;
-using kafka::CommitLinkOffsetsResponse;
 using kafka::ErrorCode;
 
-class LinkCommits {
+// Unchanged offsets are committed again this often, so that they do not expire here.
+constexpr Duration kRecommitMax = 600s;
+
+// One request. The callbacks that it waits for keep it alive.
+class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
  public:
-    explicit LinkCommits(Services& services) : x_services(services) {}
+    LinkCommits(Services& services, CommitLinkOffsetsRequest request)
+        : x_services(services), x_request(std::move(request)) {}
 
-    // A group that has had members here may have read further than it did at the source.
-    void copy(const CommitLinkOffsetsRequest::Group& asked) {
-        const group::Coordinator& core = x_services.groups.core();
-        const group::FetchResponse stored = core.fetch({.group_id = asked.group_id});
-        if (stored.error != ErrorCode::none) {
-            x_response->groups.push_back({asked.group_id, wire_code(stored.error)});
-            return;
+    void start(const Call<CommitLinkOffsetsRequest>& call) {
+        runtime::CountDown open;
+        for (const Asked& asked : x_request.groups) {
+            // A group without offsets is a question for its positions, whatever its type is.
+            asked.offsets.empty() ? serve({asked.group_id, &asked, open.add()})
+                                  : serve_offsets({asked.group_id, &asked, open.add()});
         }
-        std::map<kafka::TopicPartition, std::int64_t> least;
-        const auto classic = core.describe(asked.group_id);
-        const auto* consumers = core.find(asked.group_id, group::GroupType::consumer).group;
-        const bool has_members =
-            !classic.members.empty() || (consumers != nullptr && consumers->size() > 0);
-        if (!classic.protocol_type.empty() || consumers != nullptr) {
-            for (const group::FetchedOffset& offset : stored.offsets) {
-                least.emplace(offset.at, offset.offset);
+        for (const Asked& asked : x_request.share_groups) {
+            read_queue({asked.group_id, &asked, open.add()});
+        }
+        for (const auto* limits : {&x_request.limits, &x_request.late_limits}) {
+            for (const Limit& limit : *limits) {
+                x_limits[{limit.topic, kafka::PartitionId(limit.partition)}] = limit;
             }
         }
-        group::CommitRequest commit{.group_id = asked.group_id};
-        for (const auto& offset : asked.offsets) {
-            const kafka::TopicPartition at{offset.topic, kafka::PartitionId(offset.partition)};
-            const auto own = least.find(at);
-            if (x_services.metadata.partition(offset.topic, offset.partition) != nullptr &&
-                (own == least.end() || own->second < offset.offset ||
-                 (own->second == offset.offset && !has_members))) {
-                commit.offsets.push_back(
-                    {at, offset.offset, offset.leader_epoch, offset.metadata, {}});
-            }
+        if (!x_limits.empty()) {
+            lower_all(open);
         }
-        submit(commit);
-    }
-
-    void lower(const std::vector<CommitLinkOffsetsRequest::Limit>& asked) {
-        std::map<kafka::TopicPartition, std::int64_t> limits;
-        for (const auto& limit : asked) {
-            limits.emplace(kafka::TopicPartition{limit.topic, kafka::PartitionId(limit.partition)},
-                           limit.offset);
-        }
-        const group::Coordinator& core = x_services.groups.core();
-        std::vector<group::CommitRequest> commits;
-        core.for_each_group([&](const group::GroupSummary& summary) {
-            group::CommitRequest commit{
-                .group_id = summary.id, .by = {"a cluster link"}, .is_from_tool = true};
-            for (const auto& offset : core.fetch({.group_id = summary.id}).offsets) {
-                const auto limit = limits.find(offset.at);
-                if (limit != limits.end() && offset.offset > limit->second) {
-                    commit.offsets.push_back({offset.at, limit->second, -1, offset.metadata, {}});
-                }
-            }
-            commits.push_back(std::move(commit));
-        });
-        std::ranges::for_each(commits, [this](const auto& commit) { submit(commit); });
-        for (const auto* partition :
-             x_services.replicas.of_topic(std::string(kafka::kGroupTopic))) {
-            const std::int32_t number = partition->id().partition.value();
-            if (partition->leads() && !core.is_loading(number)) {
-                x_response->coordinated_partitions.push_back(number);
-            }
-        }
-    }
-
-    void respond_to(const Call<CommitLinkOffsetsRequest>& call) && {
-        std::move(x_open).wait([response = x_response, call] { call.respond(*response); });
+        std::move(open).wait([self = shared_from_this(), call] { call.respond(self->x_response); });
     }
 
  private:
-    void submit(const group::CommitRequest& commit) {
+    using Asked = CommitLinkOffsetsRequest::Group;
+    using Limit = CommitLinkOffsetsRequest::Limit;
+    using Changes = std::vector<group::OffsetCommit>;
+    struct Position {
+        group::FetchedOffset own;
+        bool is_stale = false;      // it is written again even if it stays the same
+        bool has_finished = false;  // a share group has finished records beyond it
+    };
+    struct Work {
+        std::string group_id;
+        const Asked* asked;  // null: the group is lowered to the limits
+        std::function<void()> done;
+        bool has_members = false;
+        std::map<kafka::TopicPartition, Position> positions = {};
+        ErrorCode error = ErrorCode::none;
+
+        void note(ErrorCode other) { error = error == ErrorCode::none ? other : error; }
+    };
+
+    void serve(Work work) {
+        const bool is_queue = x_core.find(work.group_id, group::GroupType::share).group != nullptr;
+        is_queue ? read_queue(std::move(work)) : serve_offsets(std::move(work));
+    }
+
+    void lower_all(runtime::CountDown& open) {
+        std::vector<std::string> ids;
+        x_core.for_each_group([&](const auto& summary) { ids.push_back(summary.id); });
+        std::ranges::for_each(ids, [&](const auto& id) { serve({id, nullptr, open.add()}); });
+        for (const auto* partition :
+             x_services.replicas.of_topic(std::string(kafka::kGroupTopic))) {
+            const std::int32_t number = partition->id().partition.value();
+            if (partition->leads() && !x_core.is_loading(number)) {
+                x_response.coordinated_partitions.push_back(number);
+            }
+        }
+    }
+
+    Changes followed(const Work& work) {
+        using enum kafka::PositionStep;
+        Changes changes;
+        auto unasked = work.positions;
+        for (const auto& theirs : work.asked->offsets) {
+            const kafka::TopicPartition at{theirs.topic, kafka::PartitionId(theirs.partition)};
+            const auto [own, is_stale, has_finished] = value_or(work.positions, at, {{.at = at}});
+            unasked.erase(at);
+            const auto step = kafka::compare_positions(own.offset, own.linked, theirs.offset);
+            const bool is_renewed =
+                step == equal && !has_finished && !work.has_members &&
+                (is_stale || own.linked != own.offset || own.metadata != theirs.metadata ||
+                 own.leader_epoch != theirs.leader_epoch);
+            if ((step == follow || is_renewed) && own.error == ErrorCode::none &&
+                x_services.metadata.partition(at.topic, theirs.partition) != nullptr) {
+                changes.push_back(
+                    {at, theirs.offset, theirs.leader_epoch, theirs.metadata, {}, theirs.offset});
+            } else if (step != equal) {
+                report(work, own, theirs.offset);
+            }
+        }
+        for (const auto& [at, position] : unasked) {
+            report(work, position.own, -1);
+        }
+        return changes;
+    }
+
+    void report(const Work& work, const group::FetchedOffset& own, std::int64_t source) {
+        x_response.positions.push_back({work.group_id, own.at.topic, own.at.partition.value(),
+                                        own.offset, own.linked, source});
+    }
+
+    Changes lowered(const Work& work) const {
+        Changes changes;
+        for (const auto& [at, position] : work.positions) {
+            const group::FetchedOffset& own = position.own;
+            const Limit* limit = find_value(x_limits, at);
+            if (limit == nullptr ||
+                (limit->before_ms >= 0 && own.commit_timestamp >= limit->before_ms)) {
+                continue;
+            }
+            const std::int64_t offset = std::min(own.offset, limit->offset);
+            const std::int64_t linked =
+                limit->is_attached ? offset : std::min(own.linked, limit->offset);
+            if (offset != own.offset || linked != own.linked || position.has_finished) {
+                changes.push_back({at, offset, -1, own.metadata, {}, linked});
+            }
+        }
+        return changes;
+    }
+
+    // Finishes the work if there are none.
+    Changes changes_of(const Work& work) {
+        Changes changes;
+        if (work.error == ErrorCode::none) {
+            changes = work.asked == nullptr ? lowered(work) : followed(work);
+        }
+        if (changes.empty()) {
+            finish(work);
+        }
+        return changes;
+    }
+
+    void finish(const Work& work) {
+        if (work.error != ErrorCode::none) {
+            x_response.groups.push_back({work.group_id, wire_code(work.error)});
+        }
+        work.done();
+    }
+
+    void serve_offsets(Work work) {
+        GroupService& groups = x_services.groups;
+        const group::FetchResponse stored = x_core.fetch({.group_id = work.group_id});
+        const auto* consumers = x_core.find(work.group_id, group::GroupType::consumer).group;
+        work.note(stored.error);
+        work.has_members = !x_core.describe(work.group_id).members.empty() ||
+                           (consumers != nullptr && consumers->size() > 0);
+        const std::int64_t renewed_until =
+            groups.moment().wall.millis -
+            to_millis(std::min<Duration>(x_services.config.values().groups.offsets_retention / 4,
+                                         kRecommitMax));
+        for (const group::FetchedOffset& own : stored.offsets) {
+            work.positions[own.at] = {own, own.commit_timestamp <= renewed_until};
+        }
+        // A commit that is under way must not be overwritten.
+        for (const auto& own : x_core.fetch({work.group_id, std::nullopt, true}).offsets) {
+            work.positions[own.at].own.error = own.error;
+        }
+        group::CommitRequest commit{.group_id = work.group_id,
+                                    .offsets = changes_of(work),
+                                    .is_from_tool = true,
+                                    .overrides_members = work.asked == nullptr};
         if (commit.offsets.empty()) {
             return;
         }
-        GroupService& groups = x_services.groups;
-        const group::Token token = groups.expect([response = x_response, id = commit.group_id,
-                                                  done = x_open.add()](const auto& answer) {
-            const auto& errors = std::get<group::CommitResponse>(answer).offsets;
-            const auto failed =
-                std::ranges::find_if(errors, [](auto error) { return error != ErrorCode::none; });
-            if (failed != errors.end()) {
-                response->groups.push_back({id, wire_code(*failed)});
+        if (std::ranges::any_of(commit.offsets, [&](const auto& one) {
+                return one.offset < work.positions[one.at].own.offset;
+            })) {
+            commit.by = x_asker;
+        }
+        const group::Token token = groups.expect(
+            [self = shared_from_this(), work = std::move(work)](const auto& answer) mutable {
+                for (const ErrorCode error : std::get<group::CommitResponse>(answer).offsets) {
+                    work.note(error);
+                }
+                self->finish(work);
+            });
+        groups.perform(x_core.commit(token, commit, groups.moment()));
+    }
+
+    void read_queue(Work begun) {
+        const auto work = std::make_shared<Work>(std::move(begun));
+        const auto found = x_core.find(work->group_id, group::GroupType::share);
+        const auto* queue = static_cast<const group::ShareGroup*>(found.group);
+        work->note(found.error == ErrorCode::group_id_not_found ? ErrorCode::none : found.error);
+        work->has_members = queue != nullptr && queue->size() > 0;
+        runtime::CountDown open;
+        for (const auto& [id, partitions] :
+             queue == nullptr ? group::Assignment() : queue->topics().initialized()) {
+            const std::string* name = x_services.metadata.topic_name(id);
+            for (const std::int32_t index : partitions) {
+                const kafka::TopicPartition at{name == nullptr ? "" : *name,
+                                               kafka::PartitionId(index)};
+                if (name == nullptr ||
+                    (work->asked == nullptr && !value_or(x_limits, at, {}).is_cut)) {
+                    continue;
+                }
+                work->positions[at].own = {.at = at, .linked = queue->topics().linked(id, index)};
+                x_services.share.client().submit(
+                    {share_state::Operation::summarize, {work->group_id, id, index}},
+                    [work, at, done = open.add()](const share_state::Outcome& outcome) {
+                        work->note(outcome.error);
+                        work->positions[at].own.offset = outcome.state.start_offset;
+                        work->positions[at].has_finished =
+                            outcome.state.delivery_complete_count > 0;
+                        done();
+                    });
             }
-            done();
-        });
-        groups.perform(groups.core().commit(token, commit, groups.moment()));
+        }
+        std::move(open).wait([self = shared_from_this(), work] { self->write_queue(work); });
+    }
+
+    void write_queue(const std::shared_ptr<Work>& work) {
+        group::ShareTopics::Partitions wanted;
+        const Changes changes = changes_of(*work);
+        if (changes.empty()) {
+            return;
+        }
+        for (const group::OffsetCommit& change : changes) {
+            if (const auto topic = x_services.groups.topic(change.at.topic)) {
+                wanted.push_back({.topic_id = topic->id,
+                                  .partition = change.at.partition.value(),
+                                  .start_offset = change.offset,
+                                  .linked = change.linked.value_or(-1)});
+            }
+        }
+        const auto then = [this, self = shared_from_this(), work, changes](const auto& stored,
+                                                                           const auto& made) {
+            work->note(stored.error);
+            std::ranges::for_each(made.partitions, [&](const auto& one) { work->note(one.error); });
+            for (const group::OffsetCommit& change : changes) {
+                const std::int64_t from = work->positions[change.at].own.offset;
+                if (work->error == ErrorCode::none && change.offset < from) {
+                    x_services.events.emit(group::offset_reset(work->group_id, change.at, from,
+                                                               change.offset, x_asker));
+                }
+            }
+            finish(*work);
+        };
+        x_services.share.administer({work->group_id, group::ShareStateChange::Kind::alter,
+                                     [wanted](const auto&, const auto&) { return wanted; }, then,
+                                     work->asked == nullptr});
     }
 
     Services& x_services;
-    std::shared_ptr<CommitLinkOffsetsResponse> x_response =
-        std::make_shared<CommitLinkOffsetsResponse>();
-    runtime::CountDown x_open;
+    group::Coordinator& x_core = x_services.groups.core();
+    const events::Asker x_asker{"a cluster link"};
+    const CommitLinkOffsetsRequest x_request;
+    std::map<kafka::TopicPartition, Limit> x_limits;
+    kafka::CommitLinkOffsetsResponse x_response{.knows_share_groups =
+                                                    x_services.features.has(kafka::Feature::share)};
 };
 
 }  // namespace
 
 void handle_commit_link_offsets(Services& services, CommitLinkOffsetsRequest request,
                                 Call<CommitLinkOffsetsRequest> call) {
-    LinkCommits commits(services);
-    for (const auto& group : request.groups) {
-        commits.copy(group);
+    if (!services.features.has(kafka::Feature::share)) {
+        request.share_groups.clear();
     }
-    if (!request.limits.empty()) {
-        commits.lower(request.limits);
-    }
-    std::move(commits).respond_to(call);
+    std::make_shared<LinkCommits>(services, std::move(request))->start(call);
 }
 
 }  // namespace millrace::broker::api

@@ -3,13 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-
 #include <deque>
+#include <ranges>
+
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/group_service.h"
+#include "broker/link/copy/group_settings_copy.h"
+#include "broker/queue/state/state.h"
 #include "lib/base/collections.h"
+#include "lib/base/text.h"
 #include "lib/jobs/in_parallel.h"
 #include "lib/kafka/group_state.h"
+#include "lib/kafka/link_positions.h"
 #include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::link {
@@ -19,17 +24,68 @@ using kafka::ErrorCode;
 
 constexpr std::size_t kGroupsAtOnce = 16;
 constexpr std::size_t kGroupsPerCommit = 200;
-// Unchanged offsets are committed again this often, so that they do not expire here.
-constexpr Duration kRecommitMax = 600s;
+constexpr std::size_t kSentencesMax = 100;
+constexpr Duration kGroupSettingsInterval = 5s;
 
 bool means_members(std::int16_t error_code) {
     const ErrorCode error = kafka::error_from_wire(error_code);
     return error == ErrorCode::unknown_member_id || error == ErrorCode::illegal_generation ||
-           error == ErrorCode::rebalance_in_progress || error == ErrorCode::stale_member_epoch;
+           error == ErrorCode::rebalance_in_progress || error == ErrorCode::stale_member_epoch ||
+           error == ErrorCode::non_empty_group;
 }
 
-std::uint64_t fingerprint_of(std::string_view text) {
-    return std::hash<std::string_view>{}(text);
+void say_of_group(std::vector<std::string>& sentences, const std::string& id,
+                  std::string_view what) {
+    if (sentences.size() < kSentencesMax) {
+        sentences.push_back(fmt::format("group {:.200}: {}", id, what));
+    }
+}
+
+std::vector<std::string> unseen_groups(const LinkContext& link,
+                                       const std::set<std::string>& listed) {
+    const std::string pattern = value_or(link.record.settings, kafka::link_setting::kGroups, "");
+    std::vector<std::string> unseen;
+    for (const std::string_view list : split_text(pattern, ',')) {
+        for (const std::string_view part : split_text(list, '|')) {
+            const auto filter = kafka::topic_filter(part);
+            const auto is_taken = [&](const auto& id) {
+                return filter->matches(id).value_or(true);
+            };
+            if (filter && !pattern.contains('(') && std::ranges::none_of(listed, is_taken)) {
+                unseen.emplace_back(part);
+            }
+        }
+    }
+    return listed.empty() ? std::vector{pattern} : unseen;
+}
+
+// Kafka stores a start offset only with the next acknowledgement, so the records after it may be
+// finished too. With the stored leader epoch, the read fences no leader.
+Job<std::int64_t> first_unfinished(const LinkContext& link, share_state::Key key,
+                                   std::int32_t leader_epoch) {
+    const auto found = CO_TRY(co_await admin::ask(
+        link.source->cluster(), kafka::AnyBroker{},
+        kafka::FindCoordinatorRequest{.key_type = 2, .coordinator_keys = {key.to_string()}},
+        {.versions = {6, 6}, .retries_most = 1}));
+    CO_TRY(check_code(found.coordinators.empty() ? std::int16_t{-1}
+                                                 : found.coordinators[0].error_code));
+    const auto read = CO_TRY(
+        co_await admin::ask(link.source->cluster(), kafka::BrokerId(found.coordinators[0].node_id),
+                            kafka::ReadShareGroupStateRequest{
+                                key.group_id, {{key.topic_id, {{key.partition, leader_epoch}}}}},
+                            {.retries_most = 1}));
+    if (read.results.empty() || read.results[0].partitions.empty()) {
+        co_return fail(admin::missing_item());
+    }
+    const auto& state = read.results[0].partitions[0];
+    CO_TRY(check_code(state.error_code));
+    std::int64_t first = state.start_offset;
+    for (const share_state::StateBatch& batch : state.state_batches) {
+        if (share_state::is_finished(batch) && batch.first_offset <= first) {
+            first = std::max(first, std::min(batch.last_offset, INT64_MAX - 1) + 1);
+        }
+    }
+    co_return first;
 }
 
 Status about_group(const std::string& group_id, const Status& status) {
@@ -61,7 +117,7 @@ Future<kafka::CommitLinkOffsetsResponse> send_offsets(kafka::Client& client,
 
 struct OffsetCopy::Round {
     struct Topic {
-        kafka::Uuid id;
+        kafka::Uuid source_id;
         std::map<std::int32_t, std::int64_t> ends;  // of the partitions whose copy is in order
         std::int32_t lowest_epoch = 0;
     };
@@ -70,8 +126,9 @@ struct OffsetCopy::Round {
     std::map<std::string, Topic> topics = {};
     std::deque<std::pair<kafka::BrokerId, std::string>> unfetched = {};
     std::set<std::string> listed = {};
-    std::vector<Group> changed = {};
-    std::map<std::string, std::uint64_t> fingerprints = {};  // of the changed groups
+    std::set<std::string> queues = {};
+    admin::ListedGroups typed = {};  // of brokers that may have settings for them
+    std::vector<Group> groups = {};
     Found found = {};
     Status status = {};
 
@@ -80,6 +137,34 @@ struct OffsetCopy::Round {
     Job<> note_job(std::string_view what, Job<> step) {
         note(with_context(what, co_await step));
         co_return {};
+    }
+    // Null unless the partition's copy is in order.
+    const std::int64_t* end_of(const std::string& topic, std::int32_t partition) const {
+        return topics.contains(topic) ? find_value(topics.at(topic).ends, partition) : nullptr;
+    }
+
+    void note_difference(const kafka::CommitLinkOffsetsResponse::Position& position) {
+        const auto& [id, topic, partition, here, linked, source] = position;
+        const auto step = kafka::compare_positions(here, linked, source);
+        const std::string both =
+            fmt::format("it is at offset {} of {}-{} here, and at {} at the source", here, topic,
+                        partition, source);
+        if (source < 0) {
+            if (linked >= 0 && end_of(topic, partition) != nullptr &&
+                (found.gone.empty() || found.gone.back() != id)) {
+                found.gone.push_back(id);
+            }
+        } else if (step == kafka::PositionStep::keep) {
+            say_of_group(found.differences, id,
+                         both + "; it has moved here, so this position stays");
+        } else if (step == kafka::PositionStep::conflict) {
+            say_of_group(found.conflicts, id,
+                         fmt::format("{}, and both have changed from {}; make them equal with "
+                                     "`kafka-{}-groups.sh --reset-offsets` on either cluster",
+                                     both, linked, queues.contains(id) ? "share" : "consumer"));
+        } else if (is_final) {
+            note(about_group(id, fail(Errc::busy, both + ", and cannot follow yet")));
+        }
     }
 };
 
@@ -99,14 +184,44 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
     CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
         return round.note_job(kUnlisted, list_groups(round, kafka::BrokerId(brokers[i])));
     }));
+    round.found.unseen = unseen_groups(x_link, round.listed);
     note_topics(round);
     CO_TRY(co_await jobs::in_parallel(kGroupsAtOnce, kGroupsAtOnce,
                                       [&](std::size_t /*number*/) { return fetch_groups(round); }));
+    // The coordinators tell which positions are left of the groups that the source lists no more.
+    for (const auto* known : {&x_last.copied, &x_last.gone}) {
+        for (const std::string& id : *known) {
+            if (!is_final && round.listed.insert(id).second) {
+                round.groups.push_back({.group_id = id});
+            }
+        }
+    }
+    CO_TRY(co_await round.note_job("cannot copy the settings of groups", copy_settings(round)));
     CO_TRY(co_await commit(round));
     CO_TRY(round.status);
-    std::erase_if(x_written, [&](const auto& one) { return !round.listed.contains(one.first); });
-    std::erase_if(x_occupied, [&](const auto& id) { return !round.listed.contains(id); });
+    std::ranges::sort(round.found.copied);
+    if (!is_final) {
+        x_last = round.found;
+    } else if (!round.found.conflicts.empty()) {
+        co_return fail(Errc::busy, round.found.conflicts.front());
+    }
     co_return round.found;
+}
+
+Job<> OffsetCopy::copy_settings(Round& round) {
+    const Instant now = x_link.controls.services.loop.now();
+    if (!round.topics.empty() && x_settings_due && (round.is_final || now >= *x_settings_due)) {
+        const auto left = co_await copy_group_settings(x_link, round.typed);
+        if (!left && left.error().code == Errc::unsupported) {
+            x_settings_due.reset();  // Kafka 3 logs an error for each such request
+            co_return {};
+        }
+        x_setting_differences = CO_TRY(left);
+        x_setting_differences.resize(std::min(left->size(), kSentencesMax / 2));
+        x_settings_due = now + kGroupSettingsInterval;
+    }
+    std::ranges::copy(x_setting_differences, std::back_inserter(round.found.differences));
+    co_return {};
 }
 
 Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
@@ -117,8 +232,12 @@ Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
             continue;
         }
         if (group.protocol_type == "share") {
-            round.found.share_groups.push_back(group.group_id);
-            continue;
+            round.queues.insert(group.group_id);
+        } else if (lower_case(group.group_type) == "streams") {
+            round.found.streams_groups.push_back(group.group_id);
+        }
+        if (!group.group_type.empty()) {
+            round.typed.push_back(group);
         }
         const kafka::GroupState state = kafka::group_state_of(group.group_state);
         if (!group.group_state.empty() && state != kafka::GroupState::empty &&
@@ -138,9 +257,8 @@ void OffsetCopy::note_topics(Round& round) const {
             continue;
         }
         const TopicFacts facts = x_link.controls.reports.facts_of(topic.name, *topic.record);
-        Round::Topic& noted = round.topics[topic.name] = {
-            .id = x_link.controls.services.metadata.topic(topic.name)->id,
-            .lowest_epoch = facts.lowest_epoch};
+        Round::Topic& noted = round.topics[topic.name] = {.source_id = x_link.at_source(topic)->id,
+                                                          .lowest_epoch = facts.lowest_epoch};
         for (const PartitionFacts& partition : facts.partitions) {
             if (partition.report != nullptr && partition.report->source_end_offset >= 0 &&
                 partition.stop(*topic.record).cause == mirror::StopCause::none) {
@@ -157,8 +275,7 @@ Job<> OffsetCopy::fetch_groups(Round& round) {
     while (!round.unfetched.empty() && !round.topics.empty()) {
         const auto [broker, id] = round.unfetched.front();
         round.unfetched.pop_front();
-        const auto offsets =
-            co_await x_link.ask_source(admin::fetch_offsets(id, round.is_final).to(broker));
+        const auto offsets = co_await fetch_group(round, broker, id);
         round.note(
             about_group(id, offsets ? take_offsets(round, id, *offsets) : fail(offsets.error())));
         // Each of the other groups of a broker that does not answer would take as long.
@@ -170,56 +287,79 @@ Job<> OffsetCopy::fetch_groups(Round& round) {
     co_return {};
 }
 
+Job<admin::GroupOffsets> OffsetCopy::fetch_group(Round& round, kafka::BrokerId broker,
+                                                 const std::string& id) {
+    if (!round.queues.contains(id)) {
+        co_return co_await x_link.ask_source(admin::fetch_offsets(id, round.is_final).to(broker));
+    }
+    const auto fetched = co_await x_link.ask_source(admin::fetch_share_offsets({id}).to(broker));
+    admin::GroupOffsets offsets = CO_TRY(admin::only(fetched));
+    const bool is_idle = std::ranges::count(round.found.active_groups, id) == 0;
+    for (auto& [at, start] : offsets) {
+        const std::int64_t* end = round.end_of(at.topic, at.partition.value());
+        if (!start || start->offset < 0 || end == nullptr) {
+            continue;
+        }
+        const std::int32_t epoch = std::exchange(start->leader_epoch, -1);
+        // The end is older than the lag, which leaves out finished records.
+        start->offset = start->lag == 0 ? *end : start->offset;
+        if ((is_idle || round.is_final) &&
+            std::max<std::int64_t>(start->lag, 0) < *end - start->offset) {
+            const auto first = co_await first_unfinished(
+                x_link, {id, round.topics.at(at.topic).source_id, at.partition.value()}, epoch);
+            start->offset = std::max(start->offset, first.value_or(0));
+            if (start->lag > 0 && start->lag < *end - start->offset) {
+                say_of_group(
+                    round.found.differences, id,
+                    fmt::format("{} finished records of {} are delivered again here, because {}",
+                                *end - start->offset - start->lag, at.to_string(),
+                                first ? "an earlier one is not finished"
+                                      : "their state cannot be read, which needs ClusterAction: " +
+                                            first.error().message));
+            }
+        }
+    }
+    co_return offsets;
+}
+
 // Java's consumer reads nothing while its committed epoch is above the leader's.
 Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
                                 const admin::GroupOffsets& offsets) {
     Status status;
     Group group{.group_id = group_id};
-    std::uint64_t fingerprint = round.is_final ? 1 : 0;
-    for (const auto& [id, theirs] : offsets) {
-        const auto own = round.topics.find(id.topic);
-        if (own == round.topics.end()) {
-            continue;
-        }
-        if (!theirs) {
+    for (const auto& [at, theirs] : offsets) {
+        if (!theirs && round.topics.contains(at.topic)) {
             status = worded(theirs.error());
         }
-        const auto end = own->second.ends.find(id.partition.value());
-        if (!theirs || theirs->offset < 0 || end == own->second.ends.end()) {
+        const std::int64_t* end = round.end_of(at.topic, at.partition.value());
+        if (!theirs || theirs->offset < 0 || end == nullptr) {
             continue;
         }
         const bool keeps_epoch =
-            theirs->offset <= end->second && theirs->leader_epoch < own->second.lowest_epoch;
+            theirs->offset <= *end && theirs->leader_epoch < round.topics.at(at.topic).lowest_epoch;
         const auto& offset = group.offsets.emplace_back(
-            id.topic, end->first, std::min(theirs->offset, end->second),
+            at.topic, at.partition.value(), std::min(theirs->offset, *end),
             keeps_epoch ? std::max(theirs->leader_epoch, -1) : -1, theirs->metadata);
-        const std::uint64_t part = fingerprint_of(
-            fmt::format("{} {} {} {} {}", own->second.id.to_string(), offset.partition,
-                        offset.offset, offset.leader_epoch, group_id));
-        fingerprint += part + fingerprint_of(offset.metadata);
-        round.found.fingerprint += part;
+        round.found.fingerprint += std::hash<std::string>{}(fmt::format(
+            "{} {} {} {}", at.to_string(), offset.offset, offset.leader_epoch, group_id));
     }
-    const api::Services& services = x_link.controls.services;
-    const Duration age_max =
-        std::min<Duration>(services.config.values().groups.offsets_retention / 4, kRecommitMax);
-    const auto written = x_written.find(group_id);
-    if (!group.offsets.empty() &&
-        (written == x_written.end() || written->second.fingerprint != fingerprint ||
-         services.loop.now() - written->second.at >= age_max)) {
-        round.fingerprints[group_id] = fingerprint;
-        round.changed.push_back(std::move(group));
+    if (group.offsets.empty()) {
+        round.listed.erase(group_id);
+    } else {
+        round.found.copied.push_back(group_id);
+        round.groups.push_back(std::move(group));
     }
     return status;
 }
 
 Job<> OffsetCopy::commit(Round& round) {
     api::Services& services = x_link.controls.services;
-    if (services.metadata.topic(kafka::kGroupTopic) == nullptr && !round.changed.empty()) {
+    if (services.metadata.topic(kafka::kGroupTopic) == nullptr && !round.groups.empty()) {
         api::create_group_topic(services);
     }
     std::vector<std::pair<std::int32_t, std::vector<Group>>> requests;
     std::map<std::int32_t, std::vector<Group>> by_broker;
-    for (Group& group : round.changed) {
+    for (Group& group : round.groups) {
         // A cut-over may have begun since the round did.
         std::erase_if(group.offsets, [&](const auto& offset) {
             const auto record = x_link.controls.records.find(offset.topic);
@@ -240,29 +380,31 @@ Job<> OffsetCopy::commit(Round& round) {
     });
 }
 
-Job<> OffsetCopy::send(const Round& round, std::int32_t broker, const std::vector<Group>& groups) {
+Job<> OffsetCopy::send(Round& round, std::int32_t broker, const std::vector<Group>& groups) {
     kafka::Client* client = broker < 0 ? nullptr : x_link.controls.brokers.find(broker);
     if (client == nullptr) {
         co_return about_group(groups.front().group_id,
                               fail(Errc::busy, "it has no coordinator here yet"));
     }
-    const auto got = CO_TRY(co_await send_offsets(*client, {.groups = groups}));
-    CO_TRY(check_code(got.error_code));
+    kafka::CommitLinkOffsetsRequest request;
     for (const Group& group : groups) {
-        x_written[group.group_id] = {round.fingerprints.at(group.group_id),
-                                     x_link.controls.services.loop.now()};
-        x_occupied.erase(group.group_id);
+        (round.queues.contains(group.group_id) ? request.share_groups : request.groups)
+            .push_back(group);
     }
+    const auto got = CO_TRY(co_await send_offsets(*client, request));
+    CO_TRY(check_code(got.error_code));
+    if (!request.share_groups.empty() && !got.knows_share_groups) {
+        say_of_group(
+            round.found.conflicts, request.share_groups.front().group_id,
+            "it is a share group; upgrade all brokers here and enable share.version, or take it out of --groups");
+    }
+    std::ranges::for_each(got.positions, [&](const auto& one) { round.note_difference(one); });
     Status status;
     for (const auto& refused : got.groups) {
-        x_written.erase(refused.group_id);
-        if (means_members(refused.error_code) && round.is_final) {
-            status = about_group(refused.group_id,
-                                 fail(Errc::busy,
-                                      "it has members here and is further at the source; stop "
-                                      "its consumers here until the promotion is done"));
-        } else if (means_members(refused.error_code)) {
-            x_occupied.insert(refused.group_id);
+        if (means_members(refused.error_code)) {
+            say_of_group(
+                round.found.conflicts, refused.group_id,
+                "it has members here and has moved at the source; stop its consumers here until the promotion is done");
         } else {
             status = about_group(refused.group_id, check_code(refused.error_code));
         }
@@ -273,25 +415,34 @@ Job<> OffsetCopy::send(const Round& round, std::int32_t broker, const std::vecto
 Job<> lower_group_offsets(const Controls& controls,
                           const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits) {
     const controller::MetadataCache& metadata = controls.services.metadata;
-    const std::size_t partitions =
-        limits.empty() ? 0 : metadata.partition_count(kafka::kGroupTopic);
+    if (limits.empty() || metadata.topic(kafka::kGroupTopic) == nullptr) {
+        co_return {};
+    }
+    kafka::CommitLinkOffsetsRequest request;
+    for (const auto& limit : limits) {
+        (limit.before_ms < 0 ? request.limits : request.late_limits).push_back(limit);
+    }
+    std::map<std::int32_t, bool> left;  // whether each partition has a leader
+    for (const auto& [index, state] : metadata.topic(kafka::kGroupTopic)->partitions) {
+        left[index] = state.leader >= 0;
+    }
     std::vector<Future<kafka::CommitLinkOffsetsResponse>> calls;
     for (const auto& [id, broker] : metadata.all_brokers()) {
-        if (kafka::Client* client = partitions == 0 ? nullptr : controls.brokers.find(id)) {
-            calls.push_back(send_offsets(*client, {.limits = limits}));
+        if (kafka::Client* client = controls.brokers.find(id)) {
+            calls.push_back(send_offsets(*client, request));
         }
     }
-    const auto is_left_alone = [](const auto& group) { return means_members(group.error_code); };
-    std::set<std::int32_t> covered;
     for (auto& call : calls) {
-        const auto got = co_await call;
-        if (got && std::ranges::all_of(got->groups, is_left_alone)) {
-            covered.insert(got->coordinated_partitions.begin(), got->coordinated_partitions.end());
+        if (const auto got = co_await call; got && got->groups.empty()) {
+            std::ranges::for_each(got->coordinated_partitions,
+                                  [&](auto index) { left.erase(index); });
         }
     }
-    if (covered.size() < partitions) {
-        co_return fail(Errc::busy, fmt::format("{} partitions of {} have no working coordinator",
-                                               partitions - covered.size(), kafka::kGroupTopic));
+    if (!left.empty()) {
+        co_return fail(
+            std::ranges::count(left | std::views::values, true) > 0 ? Errc::busy : Errc::not_found,
+            fmt::format("{} partitions of {} have no working coordinator", left.size(),
+                        kafka::kGroupTopic));
     }
     co_return {};
 }

@@ -1,7 +1,5 @@
-// Copies the committed offsets of the source's groups into this cluster's groups.
+// Copies the positions and settings of the source's consumer groups and share groups.
 #pragma once
-
-#include <set>
 
 #include "broker/link/copy/link_context.h"
 #include "lib/kafka/admin/groups.h"
@@ -15,7 +13,15 @@ class OffsetCopy {
         // It stays the same while no offset changes.
         std::uint64_t fingerprint = 0;
         std::vector<std::string> active_groups = {};  // they have members at the source
-        std::vector<std::string> share_groups = {};   // their state is not copied
+        std::vector<std::string> copied = {};
+        std::vector<std::string> streams_groups = {};  // this cluster lacks their protocol
+        // Parts of the pattern for which the source shows no group, perhaps for lack of Describe.
+        std::vector<std::string> unseen = {};
+        std::vector<std::string> gone =
+            {};  // they keep copied positions that the source has dropped
+        // These are sentences. A promotion waits until no conflict is left.
+        std::vector<std::string> differences = {};
+        std::vector<std::string> conflicts = {};
     };
 
     explicit OffsetCopy(LinkContext& link) : x_link(link) {}
@@ -24,35 +30,35 @@ class OffsetCopy {
     // a transaction may still change an offset or a group cannot take one. A group that fails does
     // not hold the others up. One round runs at a time.
     Job<Found> run(bool is_final);
-    // They take no offsets from the link.
-    const std::set<std::string>& groups_with_members_here() const { return x_occupied; }
+    const Found& last() const { return x_last; }  // of the rounds that are not final
 
  private:
     struct Round;
     using Group = kafka::CommitLinkOffsetsRequest::Group;
-    struct Written {
-        std::uint64_t fingerprint = 0;
-        Instant at{};
-    };
 
     static constexpr std::size_t kRoundsMax = 4;
 
     Job<> list_groups(Round& round, kafka::BrokerId broker);
     void note_topics(Round& round) const;
     Job<> fetch_groups(Round& round);
-    Status take_offsets(Round& round, const std::string& group_id,
-                        const admin::GroupOffsets& offsets);
+    Job<admin::GroupOffsets> fetch_group(Round& round, kafka::BrokerId broker,
+                                         const std::string& id);
+    Job<> copy_settings(Round& round);
+    static Status take_offsets(Round& round, const std::string& group_id,
+                               const admin::GroupOffsets& offsets);
     Job<> commit(Round& round);
-    Job<> send(const Round& round, std::int32_t broker, const std::vector<Group>& groups);
+    Job<> send(Round& round, std::int32_t broker, const std::vector<Group>& groups);
 
     LinkContext& x_link;
     jobs::Turns x_places{x_link.controls.runtime.loop, kRoundsMax};  // of rounds that run or wait
     jobs::Turns x_running{x_link.controls.runtime.loop, 1};
-    std::map<std::string, Written> x_written;
-    std::set<std::string> x_occupied;
+    Found x_last;
+    std::optional<Instant> x_settings_due = Instant();  // absent if the source has none
+    std::vector<std::string> x_setting_differences;
 };
 
-// Lowers the offsets of all groups of this cluster to the limits. Groups with members are left alone.
+// Lowers the offsets of all groups of this cluster to the limits.
+// Errors: not_found if only groups without a coordinator are left; busy.
 Job<> lower_group_offsets(const Controls& controls,
                           const std::vector<kafka::CommitLinkOffsetsRequest::Limit>& limits);
 

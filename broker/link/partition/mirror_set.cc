@@ -35,7 +35,8 @@ void MirrorSet::review(const kafka::TopicPartition& id) {
     const auto record = x_records.find(id.topic);
     const bool leads =
         !x_is_stopped && partition != nullptr && partition->leads() && !partition->log().failed();
-    const bool is_mirror = record != x_records.end() && record->second->phase != Phase::promoted;
+    const bool is_mirror = record != x_records.end() && record->second->phase != Phase::promoted &&
+                           !record->second->released.contains(id.partition.value());
     if (const auto known = x_led.find(id); known != x_led.end()) {
         MirrorPartition& mirror = *known->second;
         if (leads && is_mirror && mirror.led() != nullptr &&

@@ -1,27 +1,10 @@
 #include "broker/link/partition/seal.h"
 
 #include <algorithm>
-#include <array>
 
 #include "lib/kafka/record.h"
 
 namespace millrace::broker::mirror {
-namespace {
-
-// The key has a version and a type. The type is the one that KIP-1279 proposes for this purpose.
-Bytes producer_reset_batch(std::int64_t now_millis) {
-    constexpr std::array kKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{7}};
-    constexpr std::array kValue{std::byte{0}, std::byte{0}};
-    kafka::RecordBatchBuilder builder({.control = true});
-    kafka::Record record;
-    record.timestamp = now_millis;
-    record.key = BytesView(kKey);
-    record.value = BytesView(kValue);
-    builder.add(record);
-    return builder.build();
-}
-
-}  // namespace
 
 CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
                     const log::ProducerState& producers, std::int32_t epoch_floor) {
@@ -37,17 +20,9 @@ CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
     return copy;
 }
 
-std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
-                                   const log::ProducerState& producers, std::int64_t now_millis) {
-    const auto is_copied = [&](const auto& entry) {
-        const auto& batches = entry.second.batches;
-        return !batches.empty() && batches.back().last_offset < copy.offset;
-    };
+std::vector<Bytes> sealing_batches(const CutOver& copy, const log::ProducerState& producers,
+                                   std::int64_t now_millis) {
     std::vector<Bytes> batches;
-    if (log_end > copy.offset && copy.aborted.empty() &&
-        std::ranges::none_of(producers.producers(), is_copied)) {
-        return batches;
-    }
     for (const OpenTransaction& open : copy.aborted) {
         // The log refuses a marker with lower epochs than those that it knows.
         const log::ProducerEntry& producer = *producers.find(open.producer_id);
@@ -58,7 +33,6 @@ std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
              .commit = false,
              .timestamp = now_millis}));
     }
-    batches.push_back(producer_reset_batch(now_millis));
     return batches;
 }
 

@@ -14,9 +14,8 @@ namespace millrace::broker::mirror {
 CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
                     const log::ProducerState& producers, std::int32_t epoch_floor);
 
-// The markers that abort those transactions, and a control batch that resets the producer state.
-// The result is empty for a log that has them, whatever was written behind them.
-std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
-                                   const log::ProducerState& producers, std::int64_t now_millis);
+// The markers that abort those transactions.
+std::vector<Bytes> sealing_batches(const CutOver& copy, const log::ProducerState& producers,
+                                   std::int64_t now_millis);
 
 }  // namespace millrace::broker::mirror

@@ -51,7 +51,7 @@ struct BatchHeader {
     bool control() const { return (attributes & kControlBit) != 0; }
     bool compressed() const { return (attributes & kCompressionMask) != 0; }
     bool has_producer() const { return producer_id >= 0; }
-    // The end of a copy from another cluster, whose producer ids mean nothing from here on.
+    // Releases before 0.6 ended a copy with such a batch. Earlier producer ids mean nothing after it.
     bool resets_producers() const { return control() && !has_producer(); }
 };
 

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
+#include <set>
 
 #include "lib/kafka/compression.h"
 #include "lib/kafka/ids.h"
@@ -64,6 +66,8 @@ struct LogConfig {
     std::int64_t local_retention_bytes = kAsWholeLog;
     std::int64_t tier_delete_delay_ms = 0;  // the broker's millrace.tier.delete.delay.ms
     MirrorRole mirror = MirrorRole::none;
+    // The partitions of a promoting topic that have no such role any more.
+    std::shared_ptr<const std::set<std::int32_t>> released = nullptr;
 
     bool serves_only_followers() const {
         return mirror == MirrorRole::closed || mirror == MirrorRole::restoring;

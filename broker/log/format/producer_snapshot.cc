@@ -16,6 +16,8 @@ constexpr std::int16_t kVersion = 1;
 constexpr std::size_t kCrcPosition = 2;
 constexpr std::size_t kCrcCoversFrom = 6;
 constexpr std::size_t kEntryBytes = 46;
+// This entry has the last cut-over as its epoch. Other readers take it for an expired producer.
+constexpr std::int64_t kCutOverId = -1;
 
 ProducerEntry read_entry(wire::Reader& in) {
     ProducerEntry entry;
@@ -38,6 +40,18 @@ ProducerEntry read_entry(wire::Reader& in) {
     return entry;
 }
 
+void write_entry(wire::Writer& out, const ProducerEntry& entry) {
+    const ProducerBatch last = entry.batches.empty() ? ProducerBatch{} : entry.batches.back();
+    out.int64(entry.producer_id);
+    out.int16(entry.epoch);
+    out.int32(last.last_sequence);
+    out.int64(last.last_offset);
+    out.int32(last.offset_delta);
+    out.int64(entry.last_timestamp);
+    out.int32(entry.coordinator_epoch);
+    out.int64(entry.transaction_first_offset.value_or(-1));
+}
+
 // The offsets of a batch do not go below 0.
 bool has_wrong_batch(const ProducerEntry& entry) {
     return std::ranges::any_of(entry.batches, [](const ProducerBatch& batch) {
@@ -51,17 +65,13 @@ Bytes encode_producer_snapshot(const ProducerState& state) {
     wire::Writer out;
     out.int16(kVersion);
     out.uint32(0);
-    out.int32(static_cast<std::int32_t>(state.producers().size()));
+    out.int32(static_cast<std::int32_t>(state.producers().size()) + std::min(state.cut_over(), 1));
+    if (state.cut_over() > 0) {
+        write_entry(
+            out, {.producer_id = kCutOverId, .epoch = static_cast<std::int16_t>(state.cut_over())});
+    }
     for (const auto& [producer_id, entry] : state.producers()) {
-        const ProducerBatch last = entry.batches.empty() ? ProducerBatch{} : entry.batches.back();
-        out.int64(producer_id);
-        out.int16(entry.epoch);
-        out.int32(last.last_sequence);
-        out.int64(last.last_offset);
-        out.int32(last.offset_delta);
-        out.int64(entry.last_timestamp);
-        out.int32(entry.coordinator_epoch);
-        out.int64(entry.transaction_first_offset.value_or(-1));
+        write_entry(out, entry);
     }
     const std::uint32_t crc = wire::crc32c(out.view().subspan(kCrcCoversFrom));
     out.patch_int32(kCrcPosition, static_cast<std::int32_t>(crc));
@@ -83,6 +93,11 @@ Result<ProducerState> decode_producer_snapshot(BytesView bytes) {
     std::set<std::int64_t> transactions;
     for (std::size_t i = 0; i < count; ++i) {
         ProducerEntry entry = read_entry(in);
+        if (entry.producer_id == kCutOverId) {
+            state.begin_epoch(std::clamp<int>(entry.epoch, 0, INT32_MAX / kCutOverStep) *
+                              kCutOverStep);
+            continue;
+        }
         const bool repeats = state.producers().contains(entry.producer_id) ||
                              (entry.transaction_first_offset &&
                               !transactions.insert(*entry.transaction_first_offset).second);

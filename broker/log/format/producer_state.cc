@@ -65,10 +65,22 @@ std::int32_t ProducerBatch::first_sequence() const {
                                      kSequences);
 }
 
+// The markers that abort the copied transactions still belong to the copy.
+bool ProducerState::follows_cut_over(const BatchHeader& batch) const {
+    return cut_over_of(batch.leader_epoch) > x_cut_over && (!batch.control() || x_ongoing.empty());
+}
+
+void ProducerState::begin_epoch(std::int32_t leader_epoch) {
+    if (cut_over_of(leader_epoch) > x_cut_over) {
+        x_cut_over = cut_over_of(leader_epoch);
+        expire(INT64_MAX, 0);
+    }
+}
+
 ProducerVerdict ProducerState::check(const BatchHeader& batch,
                                      const std::optional<TransactionMarker>& marker,
                                      bool bumps_epoch) const {
-    if (!batch.has_producer()) {
+    if (!batch.has_producer() || follows_cut_over(batch)) {
         return {};
     }
     const auto found = x_producers.find(batch.producer_id);
@@ -119,8 +131,9 @@ void ProducerState::recall(const BatchHeader& batch) {
 std::optional<EndedTransaction> ProducerState::apply(
     const BatchHeader& batch, const std::optional<TransactionMarker>& marker) {
     if (batch.resets_producers()) {
-        std::erase_if(x_producers,
-                      [](const auto& item) { return !item.second.transaction_first_offset; });
+        expire(INT64_MAX, 0);
+    } else if (follows_cut_over(batch)) {
+        begin_epoch(batch.leader_epoch);
     }
     if (!batch.has_producer()) {
         return std::nullopt;
@@ -201,10 +214,7 @@ void ProducerState::expire(std::int64_t now_millis, std::int64_t expiration_mill
 }
 
 void ProducerState::clear() {
-    x_producers.clear();
-    x_ongoing.clear();
-    x_unreplicated.clear();
-    forget_unread();
+    *this = {};
 }
 
 void ProducerState::forget_transaction(std::int64_t producer_id) {

@@ -16,6 +16,17 @@
 
 namespace millrace::broker::log {
 
+// The cut-over of a link raises the leader epoch to a multiple of a million, and the producers before
+// it are another cluster's. Returns which multiple the epoch belongs to, or 0. A restore adds 10,000
+// or more, so its epochs belong to none, and neither does a low one with a flipped bit.
+inline constexpr std::int32_t kCutOverStep = 1'000'000;
+constexpr std::int32_t cut_over_of(std::int32_t leader_epoch) {
+    return leader_epoch % kCutOverStep < 10'000 ? leader_epoch / kCutOverStep : 0;
+}
+constexpr std::int32_t next_cut_over_epoch(std::int32_t leader_epoch) {
+    return (leader_epoch / kCutOverStep + 1) * kCutOverStep;
+}
+
 struct ProducerBatch {
     std::int32_t last_sequence = -1;
     std::int64_t last_offset = -1;
@@ -78,6 +89,9 @@ class ProducerState {
     // Forgets producers without an open transaction that were silent for so long.
     void expire(std::int64_t now_millis, std::int64_t expiration_millis);
     void clear();
+    // Forgets the producers without an open transaction if this is the epoch of a new cut-over.
+    void begin_epoch(std::int32_t leader_epoch);
+    std::int32_t cut_over() const { return x_cut_over; }
     // Ends an open transaction whose marker and records are no longer in the log.
     void forget_transaction(std::int64_t producer_id);
 
@@ -101,11 +115,14 @@ class ProducerState {
     void invariants() const;
 
  private:
+    bool follows_cut_over(const BatchHeader& batch) const;
+
     std::map<std::int64_t, ProducerEntry> x_producers;  // by producer id
     std::map<std::int64_t, std::int64_t> x_ongoing;     // first offset -> producer id
     std::map<std::int64_t, EndedTransaction>
         x_unreplicated;  // first offset -> ended, marker not below the high watermark
     std::int64_t x_last_unread = -1;
+    std::int32_t x_cut_over = 0;  // the last one
 };
 
 // The producer snapshot file (<offset>.snapshot): state of all batches below the offset in its name.

@@ -242,6 +242,7 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
     Incoming batch = take_batch(*header, records);
     if (header->has_producer()) {
         BatchHeader checked = *header;
+        checked.leader_epoch = append.leader_epoch;
         if (!is_client) {
             checked.base_sequence = kafka::kNoSequence;  // a coordinator writes 0 every time
         }

@@ -6,13 +6,21 @@
 namespace millrace::broker::log {
 
 LogHome::LogHome(LogContext context, TopicPartition partition, std::string directory,
-                 LogConfig config)
+                 const LogConfig& config)
     : x_context(std::move(context)),
       x_partition(std::move(partition)),
       x_directory(std::move(directory)),
-      x_config(config),
       x_queue(std::make_shared<FileQueue>(x_context.writer.open_files(), x_directory)) {
+    set_config(config);
     x_queue->allow_postponing();
+}
+
+void LogHome::set_config(const LogConfig& config) {
+    x_config = config;
+    if (config.mirror == MirrorRole::promoting && config.released != nullptr &&
+        config.released->contains(x_partition.partition.value())) {
+        x_config.mirror = MirrorRole::none;
+    }
 }
 
 std::string LogHome::path_of(std::string_view name) const {

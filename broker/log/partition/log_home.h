@@ -54,7 +54,8 @@ struct LogContext {
 
 class LogHome : public SharedOwner {
  public:
-    LogHome(LogContext context, TopicPartition partition, std::string directory, LogConfig config);
+    LogHome(LogContext context, TopicPartition partition, std::string directory,
+            const LogConfig& config);
 
     const LogContext& context() const { return x_context; }
     runtime::Loop& loop() const { return x_context.loop; }
@@ -67,7 +68,7 @@ class LogHome : public SharedOwner {
     // Every change to the files of the log goes through it.
     const std::shared_ptr<FileQueue>& queue() const { return x_queue; }
 
-    void set_config(const LogConfig& config) { x_config = config; }
+    void set_config(const LogConfig& config);
     void note_topic_id(const kafka::Uuid& id) { x_topic_id = id; }
 
  protected:

@@ -15,7 +15,8 @@ namespace millrace::broker::log {
 
 Result<std::unique_ptr<PartitionLog>> PartitionLog::open(LogContext context,
                                                          TopicPartition partition,
-                                                         std::string directory, LogConfig config,
+                                                         std::string directory,
+                                                         const LogConfig& config,
                                                          const LoadHints& hints) {
     auto log = std::make_shared<LogParts>(
         LogHome(std::move(context), std::move(partition), std::move(directory), config),
@@ -27,7 +28,7 @@ Result<std::unique_ptr<PartitionLog>> PartitionLog::open(LogContext context,
 }
 
 Result<std::unique_ptr<PartitionLog>> PartitionLog::create(
-    LogContext context, TopicPartition partition, std::string directory, LogConfig config,
+    LogContext context, TopicPartition partition, std::string directory, const LogConfig& config,
     const std::function<Status(FileQueue&)>& make_folder) {
     const std::uint64_t jitter_seed = context.loop.random().next();
     auto log = std::make_shared<LogParts>(
@@ -218,6 +219,7 @@ std::vector<TimestampAndOffset> PartitionLog::segment_starts() const {
 void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
     cancel_truncation();
     (void)x_parts->epochs().assign(epoch, log_end_offset());
+    x_parts->producers().begin_epoch(epoch);
 }
 
 Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {

@@ -27,12 +27,13 @@ class PartitionLog {
     // Loads or makes the directory, and recovers it when the hints say so. Blocks. While the loop
     // waits, logs may be opened on different threads. Errors: io_error, disk_full, malformed.
     static Result<std::unique_ptr<PartitionLog>> open(LogContext context, TopicPartition partition,
-                                                      std::string directory, LogConfig config,
+                                                      std::string directory,
+                                                      const LogConfig& config,
                                                       const LoadHints& hints);
     // Returns an empty log, whose files are queued behind what make_folder queues.
     static Result<std::unique_ptr<PartitionLog>> create(
-        LogContext context, TopicPartition partition, std::string directory, LogConfig config,
-        const std::function<Status(FileQueue&)>& make_folder);
+        LogContext context, TopicPartition partition, std::string directory,
+        const LogConfig& config, const std::function<Status(FileQueue&)>& make_folder);
     PartitionLog(const PartitionLog&) = delete;
     PartitionLog& operator=(const PartitionLog&) = delete;
 

@@ -53,6 +53,7 @@ class ProducerHistory {
     std::shared_ptr<const AppendTrail> start_trail();
     void replace(ProducerState state);
     void copy_from(const ProducerHistory& other);
+    void begin_epoch(std::int32_t leader_epoch) { x_state.begin_epoch(leader_epoch); }
     void note_high_watermark();
     void expire(std::int64_t expiration_ms);
     // Damage has hidden batches up to this offset, or no longer hides any.

@@ -109,7 +109,9 @@ std::optional<AbortedEntry> apply_batch(ProducerState& producers, const BatchHea
 Result<std::vector<BatchHeader>> read_recent_headers(LogView& view, std::int64_t end_offset) {
     std::vector<BatchHeader> headers;
     const auto collect = [&](BatchCursor&, const BatchHeader& header) -> Status {
-        if (header.resets_producers()) {
+        if (header.resets_producers() ||
+            (!headers.empty() &&
+             cut_over_of(header.leader_epoch) > cut_over_of(headers.back().leader_epoch))) {
             headers.clear();
         }
         headers.push_back(header);

@@ -14,10 +14,6 @@ constexpr std::int8_t kAcknowledged = 2;
 constexpr std::int8_t kArchiving = 3;
 constexpr std::int8_t kArchived = 4;
 
-bool is_finished(const StateBatch& batch) {
-    return batch.delivery_state == kAcknowledged || batch.delivery_state == kArchived;
-}
-
 std::tuple<bool, bool, std::int16_t, std::int8_t> precedence(const StateBatch& batch) {
     return {is_finished(batch), is_archiving(batch), batch.delivery_count, batch.delivery_state};
 }
@@ -65,6 +61,10 @@ std::vector<StateBatch> overlay(std::span<const StateBatch> left, std::span<cons
 }
 
 }  // namespace
+
+bool is_finished(const StateBatch& batch) {
+    return batch.delivery_state == kAcknowledged || batch.delivery_state == kArchived;
+}
 
 bool is_archiving(const StateBatch& batch) {
     return batch.delivery_state == kArchiving;

@@ -30,6 +30,7 @@ struct Key {
 // Consecutive offsets with the same delivery state and delivery count.
 using StateBatch = kafka::ShareStateBatch;
 
+bool is_finished(const StateBatch& batch);
 // Whether the records wait for their dead letters. They are not delivered, but not finished either.
 bool is_archiving(const StateBatch& batch);
 

@@ -12,6 +12,8 @@
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "lib/java/java_pattern.h"
+#include "lib/jobs/in_parallel.h"
+#include "lib/jobs/signal.h"
 #include "lib/kafka/link_terms.h"
 
 namespace millrace::cli {
@@ -23,6 +25,10 @@ constexpr int kAttemptsMax = 10;  // in a row without progress
 // It also gives a request that was lost with its connection time to arrive.
 constexpr Duration kAttemptPause = 1s;
 constexpr Duration kReportPause = 2s;
+constexpr std::size_t kPartitionsAtOnce = 256;
+constexpr std::size_t kStepsAtOnce = 64;            // of one partition
+constexpr std::size_t kFetchedBytesMax = 48 << 20;  // by all partitions together
+constexpr std::size_t kLargeBatchBytes = 512 << 10;
 
 const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std::string& name) {
     return find_by(metadata.topics, name, &TopicMetadata::name);
@@ -34,7 +40,7 @@ Status add_partitions(const LinkView::Topic& topic, const TopicMetadata* here,
         return invalid(
             "it was failed over, so the source may have records that this cluster lacks, and "
             "Apache Kafka cannot drop them. To a source that runs Millrace, create a link there "
-            "with --reverse");
+            "with --reverse. --topics chooses other topics");
     }
     if (kafka::link_state_of(topic.state) != kafka::LinkState::promoted) {
         return invalid("its cut-over is not complete");
@@ -92,6 +98,8 @@ Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner
     }
     auto endpoints = TRY(with_context("the source", parse_bootstrap(addresses)));
     kafka::ClusterClientOptions options = TRY(cluster_options(properties));
+    options.connection.in_flight_max = options.connection.queued_max =
+        kPartitionsAtOnce * kStepsAtOnce;
     runner.when_slow(
         fmt::format("No answer from the source at {} yet.", unicode::visible(addresses)));
     return std::make_unique<kafka::ClusterClient>(runner.loop(), runner.network(),
@@ -113,37 +121,47 @@ void warn_of_other_topics(const LinkView& link, const kafka::MetadataResponse& h
     }
 }
 
-// Copies the records of partitions, one after the other.
+// Copies the records of partitions, side by side.
 class RecordCopier {
  public:
     RecordCopier(EventRunner& runner, CopyPeer& here, CopyPeer& source)
         : x_runner(runner), x_here(here), x_source(source) {}
 
     // Checks that the partition can go back, without writing. Returns where its copy will end.
-    Result<std::int64_t> inspect(const ReturningPartition& partition) {
-        CopyPosition position = TRY(locate(partition));
-        const std::int64_t end = TRY(x_here.stable_end(partition.at));
+    Job<std::int64_t> inspect(const ReturningPartition& partition) {
+        CopyPosition position = CO_TRY(co_await locate(partition));
+        const std::int64_t end = CO_TRY(co_await x_here.stable_end(partition.at));
         if (position.offset > end) {
-            return invalid("the source ends at offset {}, and this cluster already at {}",
-                           position.offset, end);
+            co_return invalid("the source ends at offset {}, and this cluster already at {}",
+                              position.offset, end);
         }
         x_total += end - position.offset;
-        TRY(plan_gap(position, TRY(x_here.log_start(partition.at))));
-        return end;
+        const std::int64_t start = CO_TRY(co_await x_here.log_start(partition.at));
+        CO_TRY(plan_gap(position, start));
+        ++x_unfinished;
+        co_return end;
     }
 
     // After a write with an unknown outcome, the source's log says where to go on.
-    Status copy(const ReturningPartition& partition, std::int64_t end) {
-        for (int attempts = 1;; ++attempts) {
-            const std::int64_t before = x_records + x_fillers;
-            Status copied = copy_from(partition, TRY(locate(partition)), end);
-            attempts = x_records + x_fillers > before ? 1 : attempts;
-            if (copied || copied.error().code != Errc::timed_out || attempts == kAttemptsMax) {
-                return copied;
+    Job<> copy(const ReturningPartition& partition, std::int64_t end) {
+        for (Pace pace;;) {
+            const Status copied = co_await copy_rest(partition, end, pace);
+            const kafka::ErrorCode refusal = admin::refusal_of(copied);
+            if ((refusal == kafka::ErrorCode::message_too_large ||
+                 refusal == kafka::ErrorCode::record_list_too_large) &&
+                std::exchange(pace.joined_bytes, kSmallBatchBytes) > kSmallBatchBytes) {
+                continue;
+            }
+            if (copied || copied.error().code != Errc::timed_out ||
+                ++pace.failures == kAttemptsMax) {
+                --x_unfinished;
+                co_return with_context(partition.at.to_string(), copied);
             }
             fmt::print(stderr, "{}: {}; trying again\n", partition.at.to_string(),
                        unicode::visible(copied.error().message));
-            x_runner.run_until([] { return false; }, kAttemptPause);
+            // A slow network may not carry that much within the time-out of a request.
+            pace.fetched_bytes = std::max(fetch_size(pace) / 2, kSmallBatchBytes);
+            CO_TRY(co_await jobs::after(x_runner.loop(), kAttemptPause));
         }
     }
 
@@ -152,45 +170,73 @@ class RecordCopier {
     std::int64_t fillers() const { return x_fillers; }
 
  private:
-    Result<CopyPosition> locate(const ReturningPartition& partition) {
-        return resume_position(
-            partition.cut,
-            TRY(with_context("the source", x_source.tail(partition.at, partition.cut))));
+    struct Pace {
+        std::size_t fetched_bytes = 8 << 20;
+        std::size_t joined_bytes = kLargeBatchBytes;
+        int failures = 0;
+    };
+
+    std::size_t fetch_size(const Pace& pace) const {
+        return std::min(pace.fetched_bytes,
+                        kFetchedBytesMax / std::min(x_unfinished, kPartitionsAtOnce));
     }
 
-    Result<std::vector<CopyStep>> next_steps(const ReturningPartition& partition,
-                                             CopyPosition& position, std::int64_t end) {
-        const Result<FetchedLog> log = x_here.fetch_committed(partition.at, position.offset);
+    Job<CopyPosition> locate(const ReturningPartition& partition) {
+        const auto tail = co_await x_source.tail(partition.at, partition.cut);
+        co_return resume_position(partition.cut, CO_TRY(with_context("the source", tail)));
+    }
+
+    Job<std::vector<CopyStep>> next_steps(const ReturningPartition& partition,
+                                          CopyPosition& position, std::int64_t end,
+                                          const Pace& pace) {
+        const auto log = co_await x_here.fetch(partition.at, position.offset,
+                                               static_cast<std::int32_t>(fetch_size(pace)), true);
         if (log) {
-            return plan_copy(partition.cut, position, *log, end);
+            co_return plan_copy(partition.cut, position, *log, end, pace.joined_bytes);
         }
         if (log.error().code != Errc::not_found) {
-            return fail(log.error());
+            co_return fail(log.error());
         }
-        const std::int64_t start = std::min(TRY(x_here.log_start(partition.at)), end);
+        const std::int64_t start = std::min(CO_TRY(co_await x_here.log_start(partition.at)), end);
         if (start > position.offset) {
             fmt::print(stderr,
                        "WARNING: {}: the offsets {} to {} are deleted here, and stay empty\n",
                        partition.at.to_string(), position.offset, start - 1);
         }
-        return plan_gap(position, start);
+        co_return plan_gap(position, start);
     }
 
-    Status copy_from(const ReturningPartition& partition, CopyPosition position, std::int64_t end) {
+    // A log takes any sequence number from a producer that it does not know. So batches travel
+    // together only after one of their producer has just been acknowledged.
+    Job<> copy_rest(const ReturningPartition& partition, std::int64_t end, Pace& pace) {
+        CopyPosition position = CO_TRY(co_await locate(partition));
         while (position.offset < end) {
-            const std::vector<CopyStep> steps = TRY(next_steps(partition, position, end));
+            const auto steps = CO_TRY(co_await next_steps(partition, position, end, pace));
             if (steps.empty()) {
-                return fail(
+                co_return fail(
                     Errc::timed_out,
                     fmt::format("this cluster returns nothing at offset {}", position.offset));
             }
-            for (const CopyStep& step : steps) {
-                report();
-                TRY(x_source.write(partition.at, partition.cut, step));
-                (step.batch.empty() ? x_fillers : x_records) += step.count;
+            for (auto next = steps.begin(); next != steps.end();) {
+                CO_TRY(co_await write(partition, *next++));
+                pace.failures = 0;
+                const std::span run(
+                    next, std::ranges::find(next, steps.end(), false, &CopyStep::continues));
+                CO_TRY(co_await jobs::in_parallel(run.size(), kStepsAtOnce, [&](std::size_t i) {
+                    return write(partition, run[i]);
+                }));
+                next += std::ssize(run);
             }
+            pace.fetched_bytes = std::min(pace.fetched_bytes * 9 / 8, Pace().fetched_bytes);
         }
-        return {};
+        co_return {};
+    }
+
+    Job<> write(const ReturningPartition& partition, const CopyStep& step) {
+        report();
+        CO_TRY(co_await x_source.write(partition.at, partition.cut, step));
+        (step.batch.empty() ? x_fillers : x_records) += step.count;
+        co_return {};
     }
 
     void report() {
@@ -211,38 +257,40 @@ class RecordCopier {
     EventRunner& x_runner;
     CopyPeer& x_here;
     CopyPeer& x_source;
-    std::int64_t x_total = 0;  // offsets that were missing when the partitions were inspected
+    std::int64_t x_total = 0;      // offsets that were missing when the partitions were inspected
+    std::size_t x_unfinished = 0;  // partitions
     std::int64_t x_records = 0;
     std::int64_t x_fillers = 0;
     Instant x_began;
     Instant x_reported;
 };
 
-Result<CopiedEnds> inspect_all(RecordCopier& copier,
-                               std::span<const ReturningPartition> partitions) {
+Job<CopiedEnds> inspect_all(RecordCopier& copier, std::span<const ReturningPartition> partitions) {
     CopiedEnds ends;
-    for (const ReturningPartition& partition : partitions) {
-        const Result<std::int64_t> end = copier.inspect(partition);
-        if (end) {
-            ends[partition.at] = *end;
+    const auto inspect = [&](std::size_t i) -> Job<> {
+        const kafka::TopicPartition& at = partitions[i].at;
+        if (const auto end = co_await copier.inspect(partitions[i])) {
+            ends[at] = *end;
         } else if (end.error().code == Errc::timed_out) {
-            return invalid("{}: {}", partition.at.to_string(), end.error().message);
+            co_return invalid("{}: {}", at.to_string(), end.error().message);
         } else {
-            fmt::print(stderr, "{}: {}\n", partition.at.to_string(),
-                       unicode::visible(end.error().message));
+            fmt::print(stderr, "{}: {}\n", at.to_string(), unicode::visible(end.error().message));
         }
-    }
+        co_return {};
+    };
+    CO_TRY(co_await jobs::in_parallel(partitions.size(), kPartitionsAtOnce, inspect));
     if (ends.size() < partitions.size()) {
-        return invalid("{} cannot go back, so nothing was written; --topics chooses other topics",
-                       counted(std::ssize(partitions) - std::ssize(ends), "partition"));
+        co_return invalid(
+            "{} cannot go back, so nothing was written; --topics chooses other topics",
+            counted(std::ssize(partitions) - std::ssize(ends), "partition"));
     }
-    return ends;
+    co_return ends;
 }
 
 Status check_all_copied(CopyPeer& here, const CopiedEnds& ends) {
     std::vector<std::string> growing_partitions;
     for (const auto& [at, end] : ends) {
-        if (TRY(with_context(at.to_string(), here.high_watermark(at))) > end) {
+        if (TRY(with_context(at.to_string(), here.wait_for(here.high_watermark(at)))) > end) {
             growing_partitions.push_back(at.to_string());
         }
     }
@@ -300,12 +348,12 @@ Status copy_back(AdminSession& session, const LinkView& link, const LinkTask& ta
     CopyPeer here(runner, session.cluster());
     CopyPeer source(runner, *client);
     RecordCopier copier(runner, here, source);
-    const CopiedEnds ends = TRY(inspect_all(copier, partitions));
+    const CopiedEnds ends = TRY(here.wait_for(inspect_all(copier, partitions)));
     print_flushed("Copying {} of {} back. No other producer may write to them at the source.\n",
                   counted(copier.total(), "offset"), counted(std::ssize(partitions), "partition"));
-    for (const ReturningPartition& partition : partitions) {
-        TRY(with_context(partition.at.to_string(), copier.copy(partition, ends.at(partition.at))));
-    }
+    TRY(here.wait_for(jobs::in_parallel(partitions.size(), kPartitionsAtOnce, [&](std::size_t i) {
+        return copier.copy(partitions[i], ends.at(partitions[i].at));
+    })));
     print_flushed("Copied {}, and filled {} with markers.\n", counted(copier.records(), "record"),
                   counted(copier.fillers(), "other offset"));
     if (source.has_replaced_timestamps()) {

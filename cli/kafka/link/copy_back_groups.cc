@@ -9,14 +9,19 @@
 #include "cli/kafka/link/link_text.h"
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/link_positions.h"
 
 namespace millrace::cli {
 namespace {
 
-Result<admin::NewOffsets> stable_offsets(CopyPeer& cluster, const std::string& group,
+Result<admin::NewOffsets> stable_offsets(CopyPeer& cluster, const std::string& group, bool is_queue,
                                          const CopiedEnds& ends) {
+    const auto fetched =
+        TRY(is_queue ? admin::only(cluster.ask(admin::fetch_share_offsets({group})))
+                     : cluster.ask(admin::fetch_offsets(group, true)));
     admin::NewOffsets offsets;
-    for (const auto& [at, committed] : TRY(cluster.ask(admin::fetch_offsets(group, true)))) {
+    for (const auto& [at, committed] : fetched) {
         if (TRY(committed).offset >= 0 && ends.contains(at)) {
             offsets[at] = *committed;
         }
@@ -24,10 +29,38 @@ Result<admin::NewOffsets> stable_offsets(CopyPeer& cluster, const std::string& g
     return offsets;
 }
 
-Status commit_at_source(CopyPeer& source, const std::string& group,
+// They are unknown to a user without ClusterAction on this cluster.
+CopiedEnds linked_offsets(AdminSession& session, const std::string& group) {
+    const auto answer = session
+                            .ask(admin::coordinator_of(group),
+                                 kafka::CommitLinkOffsetsRequest{.groups = {{group, {}}}})
+                            .value_or(kafka::CommitLinkOffsetsResponse());
+    CopiedEnds linked;
+    for (const auto& position : answer.positions) {
+        linked[{position.topic, kafka::PartitionId(position.partition)}] = position.linked;
+    }
+    return linked;
+}
+
+Status copy_settings_back(CopyPeer& here, CopyPeer& source, const std::string& group) {
+    const admin::ConfigOwner owner{admin::ConfigType::group, group};
+    admin::ConfigEdits edits;
+    for (const auto& entry : TRY(admin::only(here.ask(admin::describe_configs({{owner}}))))) {
+        if (entry.config_source == admin::kGroupsOwnConfig) {
+            edits.emplace_back(entry.name, entry.value);
+        }
+    }
+    return edits.empty() ? Status()
+                         : admin::only(source.ask(admin::alter_configs({{owner, edits}})));
+}
+
+Status commit_at_source(CopyPeer& source, const std::string& group, bool is_queue,
                         const admin::NewOffsets& offsets) {
-    const Status stored = admin::check_all(TRY(source.ask(admin::commit_offsets(group, offsets))));
-    if (admin::refusal_of(stored) == kafka::ErrorCode::unknown_member_id) {
+    const auto each =
+        source.ask((is_queue ? admin::alter_share_offsets : admin::commit_offsets)(group, offsets));
+    const Status stored = each ? admin::check_all(*each) : fail(each.error());
+    if (admin::refusal_of(stored) == kafka::ErrorCode::unknown_member_id ||
+        admin::refusal_of(stored) == kafka::ErrorCode::non_empty_group) {
         return invalid("it has members at the source; stop them");
     }
     return with_context("the source", stored);
@@ -49,11 +82,13 @@ bool reads_any(const GroupView& group, const CopiedEnds& ends) {
 
 // Returns whether the group has offsets in these partitions.
 Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std::string& group,
-                             const CopiedEnds& ends) {
+                             bool is_queue, const CopiedEnds& ends) {
     // The members are looked at first, because the last of them commits when it leaves.
-    const bool is_active = reads_any(TRY(describe_group(session, group)), ends);
+    const bool is_active = reads_any(
+        TRY(is_queue ? describe_share_group(session, group) : describe_group(session, group)),
+        ends);
     CopyPeer here(session.runner(), session.cluster());
-    const admin::NewOffsets offsets = TRY(stable_offsets(here, group, ends));
+    const admin::NewOffsets offsets = TRY(stable_offsets(here, group, is_queue, ends));
     if (offsets.empty()) {
         return false;
     }
@@ -61,13 +96,20 @@ Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std:
         return invalid("it has members on this cluster; stop them");
     }
     const OffsetsToCommit wanted = offsets_to_commit(
-        offsets, TRY(with_context("the source", stable_offsets(source, group, ends))), ends);
+        offsets, TRY(with_context("the source", stable_offsets(source, group, is_queue, ends))),
+        ends, linked_offsets(session, group));
     if (!wanted.offsets.empty()) {
-        TRY(commit_at_source(source, group, wanted.offsets));
+        TRY(commit_at_source(source, group, is_queue, wanted.offsets));
     }
-    if (wanted.is_ahead_at_source) {
-        fmt::print(stderr, "WARNING: group {} has higher offsets at the source, which are kept\n",
-                   unicode::visible(group));
+    if (!wanted.kept.empty()) {
+        fmt::print(
+            stderr,
+            "WARNING: group {} may have moved at the source, and keeps its offsets there: {}\n",
+            unicode::visible(group), some_names(wanted.kept));
+    }
+    if (const Status copied = copy_settings_back(here, source, group); !copied) {
+        fmt::print(stderr, "WARNING: the settings of group {} are not copied: {}\n",
+                   unicode::visible(group), unicode::visible(copied.error().message));
     }
     return true;
 }
@@ -75,7 +117,7 @@ Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std:
 }  // namespace
 
 OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::NewOffsets& at_source,
-                                  const CopiedEnds& ends) {
+                                  const CopiedEnds& ends, const CopiedEnds& linked) {
     OffsetsToCommit wanted;
     for (const auto& [at, committed] : here) {
         const std::int64_t* const end = find_value(ends, at);
@@ -83,12 +125,13 @@ OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::Ne
             continue;
         }
         const std::int64_t offset = std::min(committed.offset, *end);
-        const admin::GroupOffset* const present = find_value(at_source, at);
-        if (present == nullptr || present->offset < offset) {
+        const std::int64_t present = value_or(at_source, at, {}).offset;
+        const auto step = kafka::compare_positions(present, value_or(linked, at, -1), offset);
+        if (step == kafka::PositionStep::follow) {
             // Java's consumer would wait in silence for this cluster's far higher epoch.
             wanted.offsets[at] = {offset, -1, committed.metadata};
-        } else if (present->offset > offset) {
-            wanted.is_ahead_at_source = true;
+        } else if (step != kafka::PositionStep::equal) {
+            wanted.kept.push_back(fmt::format("{} at {}, not {}", at.to_string(), present, offset));
         }
     }
     return wanted;
@@ -96,13 +139,12 @@ OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::Ne
 
 Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnds& ends) {
     std::vector<std::string> copied;
-    std::vector<std::string> shared;
     std::int64_t failures = 0;
     for (const GroupListing& listing : TRY(list_groups(session))) {
-        if (listing.type == "Share") {
-            shared.push_back(listing.group);
-        } else if (listing.is_of_consumers()) {
-            const Result<bool> has_offsets = copy_group_back(session, source, listing.group, ends);
+        if (const bool is_queue = listing.protocol == "share";
+            is_queue || listing.is_of_consumers()) {
+            const Result<bool> has_offsets =
+                copy_group_back(session, source, listing.group, is_queue, ends);
             if (!has_offsets) {
                 ++failures;
                 fmt::print(stderr, "Group {} was not copied: {}\n", unicode::visible(listing.group),
@@ -111,10 +153,6 @@ Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnd
                 copied.push_back(listing.group);
             }
         }
-    }
-    if (!shared.empty()) {
-        fmt::print(stderr, "WARNING: the positions of share groups are not copied back: {}\n",
-                   some_names(shared));
     }
     print_flushed("Copied the offsets of {}{}{}\n", counted(std::ssize(copied), "group"),
                   copied.empty() ? "." : ": ", some_names(copied));

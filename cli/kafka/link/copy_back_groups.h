@@ -1,4 +1,4 @@
-// Takes the offsets of consumer groups back to the source of a link.
+// Takes the positions and settings of groups back to the source of a link.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,11 @@ using CopiedEnds = std::map<kafka::TopicPartition, std::int64_t>;
 
 struct OffsetsToCommit {
     admin::NewOffsets offsets;
-    bool is_ahead_at_source = false;  // in at least one partition, which is left alone
+    std::vector<std::string> kept;  // the partitions in which it has moved at the source
 };
-// An offset is never lowered, because the group may have gone on at the source.
+// `linked` has the offsets that the link has last set here. Without one, an offset is only raised.
 OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::NewOffsets& at_source,
-                                  const CopiedEnds& ends);
+                                  const CopiedEnds& ends, const CopiedEnds& linked);
 
 // Tries every group, and prints what it did. Errors: conflict, if some groups were not copied.
 Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnds& ends);

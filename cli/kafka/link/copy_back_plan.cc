@@ -12,8 +12,6 @@
 namespace millrace::cli {
 namespace {
 
-// Batches are joined up to the default batch.size of Java's producer.
-constexpr std::size_t kJoinedBytes = 16 << 10;
 // A batch of this size keeps its records as they are compressed.
 constexpr std::size_t kKeptBytes = 4 << 10;
 // Sequence numbers stay far from wrapping.
@@ -22,8 +20,8 @@ constexpr std::int64_t kRunMax = 1 << 30;
 // Turns batches into steps. Records that were added but are not in a step yet begin at the position.
 class StepWriter {
  public:
-    StepWriter(std::int64_t id_base, CopyPosition& position)
-        : x_id_base(id_base), x_position(position) {}
+    StepWriter(std::int64_t id_base, CopyPosition& position, std::size_t joined_bytes)
+        : x_id_base(id_base), x_position(position), x_joined_bytes(joined_bytes) {}
 
     std::int64_t next() const {
         return x_position.offset + (x_joined ? x_joined->record_count() : 0);
@@ -55,9 +53,10 @@ class StepWriter {
     }
 
     Status add(const kafka::BatchView& batch) {
-        const bool is_large = batch.size() >= kKeptBytes;
+        const bool is_large =
+            batch.size() >= (batch.codec() == kafka::Codec::none ? x_joined_bytes / 4 : kKeptBytes);
         if (is_large || batch.codec() != x_codec ||
-            (x_joined && x_joined->size() >= kJoinedBytes)) {
+            (x_joined && x_joined->size() >= x_joined_bytes)) {
             flush();
         }
         x_codec = batch.codec();
@@ -119,12 +118,14 @@ class StepWriter {
         kafka::set_producer(batch, kafka::ProducerId(x_id_base + x_position.run_start),
                             kafka::ProducerEpoch(0),
                             static_cast<std::int32_t>(x_position.offset - x_position.run_start));
-        x_steps.push_back({x_position.offset, count, std::move(batch)});
+        x_steps.push_back(
+            {x_position.offset, count, std::move(batch), x_position.offset > x_position.run_start});
         x_position.offset += count;
     }
 
     std::int64_t x_id_base;
     CopyPosition& x_position;
+    std::size_t x_joined_bytes;
     kafka::Codec x_codec = kafka::Codec::none;
     std::optional<kafka::RecordBatchBuilder> x_joined;
     std::vector<CopyStep> x_steps;
@@ -219,8 +220,9 @@ Result<CopyPosition> resume_position(const CutOver& cut, const SourceTail& tail)
 }
 
 Result<std::vector<CopyStep>> plan_copy(const CutOver& cut, CopyPosition& position,
-                                        const FetchedLog& log, std::int64_t end) {
-    StepWriter writer(cut.id_base, position);
+                                        const FetchedLog& log, std::int64_t end,
+                                        std::size_t joined_bytes) {
+    StepWriter writer(cut.id_base, position, joined_bytes);
     CommittedFilter filter(log.aborted);
     kafka::BatchReader reader(log.batches);
     while (writer.next() < end && reader.next()) {
@@ -239,7 +241,7 @@ Result<std::vector<CopyStep>> plan_copy(const CutOver& cut, CopyPosition& positi
 }
 
 Result<std::vector<CopyStep>> plan_gap(CopyPosition& position, std::int64_t end) {
-    StepWriter writer(0, position);
+    StepWriter writer(0, position, 0);
     TRY(writer.fill_to(end));
     return writer.finish();
 }

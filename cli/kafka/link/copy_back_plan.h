@@ -19,6 +19,8 @@ namespace millrace::cli {
 inline constexpr std::int64_t kFillersInRequest = 1000;
 // Each filler costs the source 78 bytes on disk, and a producer's state in memory for a day.
 inline constexpr std::int64_t kGapMax = 1'000'000;
+// The default batch.size of Java's producer, which every topic should take.
+inline constexpr std::size_t kSmallBatchBytes = 16 << 10;
 
 struct CutOver {
     std::int64_t offset = 0;   // the first that the source did not have
@@ -48,6 +50,8 @@ struct CopyStep {
     std::int64_t offset = 0;
     std::int64_t count = 0;
     Bytes batch;  // empty: `count` fillers
+    bool continues =
+        false;  // its sequence number makes the source refuse it without the step before
 };
 
 // The answer to a fetch of committed records at the position.
@@ -63,7 +67,8 @@ struct FetchedLog {
 // The steps that copy what was fetched, up to `end` at most. They advance `position`. Small batches
 // are joined. Errors: malformed, unsupported (records in format 0 or 1), too_large (a gap).
 Result<std::vector<CopyStep>> plan_copy(const CutOver& cut, CopyPosition& position,
-                                        const FetchedLog& log, std::int64_t end);
+                                        const FetchedLog& log, std::int64_t end,
+                                        std::size_t joined_bytes = kSmallBatchBytes);
 // The steps that fill all offsets from the position up to `end`. Errors: too_large above kGapMax.
 Result<std::vector<CopyStep>> plan_gap(CopyPosition& position, std::int64_t end);
 

@@ -8,6 +8,9 @@ namespace millrace::kafka::admin {
 
 using Names = std::vector<std::string>;
 
+// The config_source of a setting that a group has of its own.
+inline constexpr std::int8_t kGroupsOwnConfig = 8;
+
 Target coordinator_of(const std::string& group);
 Call<FindCoordinatorResponse> find_coordinator(const CoordinatorOf& wanted);
 

@@ -8,7 +8,7 @@
 namespace millrace::broker::mirror::seal_test {
 namespace {
 
-constexpr std::int32_t kSealedFloor = 20'000;
+constexpr std::int32_t kSealedFloor = log::next_cut_over_epoch(20'000);
 
 kafka::BatchOptions of_producer(std::int64_t id, bool is_transactional) {
     return {.producer_id = kafka::ProducerId(id),
@@ -27,6 +27,7 @@ struct Sealed {
     void append(const Bytes& batch, std::int32_t epoch) {
         log::BatchHeader header = log::parse_batch_header(batch).value();
         header.base_offset = end;
+        header.leader_epoch = epoch;
         const auto marker = log::parse_marker(batch);
         const log::ProducerVerdict verdict = producers.check(header, marker);
         REQUIRE((verdict.error == kafka::ErrorCode::none && !verdict.duplicate));
@@ -35,7 +36,7 @@ struct Sealed {
         end = header.next_offset();
     }
     CutOver copy() const { return end_of_copy(epochs, end, producers, kSealedFloor); }
-    std::vector<Bytes> missing() const { return sealing_batches(copy(), end, producers, 1000); }
+    std::vector<Bytes> missing() const { return sealing_batches(copy(), producers, 1000); }
 
     log::LeaderEpochs epochs;
     log::ProducerState producers;
@@ -46,12 +47,11 @@ TEST_CASE("A seal aborts the open transactions and frees the copied producer ids
     Sealed mirror;
     REQUIRE(mirror.copy() == CutOver{.offset = 5, .epoch = 4, .aborted = {{1, 2}}});
     const std::vector<Bytes> batches = mirror.missing();
-    REQUIRE(batches.size() == 2);
+    REQUIRE(batches.size() == 1);
     REQUIRE_FALSE(log::parse_marker(batches[0]).value().commit);
     mirror.append(batches[0], kSealedFloor);
-    // A leader that has only the marker adds the rest.
-    REQUIRE(mirror.missing().size() == 1);
-    mirror.append(mirror.missing()[0], kSealedFloor + 1);
+    REQUIRE(mirror.missing().empty());
+    mirror.producers.begin_epoch(kSealedFloor + 1);
     REQUIRE(mirror.producers.producers().empty());
     REQUIRE(mirror.producers.first_unstable_offset() == 2);  // until the marker is replicated
     // A leader that has not heard of the promotion leaves this cluster's own transactions alone.
@@ -60,9 +60,36 @@ TEST_CASE("A seal aborts the open transactions and frees the copied producer ids
     REQUIRE(mirror.missing().empty());
 }
 
-TEST_CASE("A repair that overlaps a seal sees the reset of the producers") {
+TEST_CASE("A replica forgets the copied producers once, whatever snapshot it starts from") {
+    Sealed mirror;
+    const auto restart = [&] {
+        mirror.producers =
+            log::decode_producer_snapshot(log::encode_producer_snapshot(mirror.producers)).value();
+    };
+    mirror.append(mirror.missing().at(0), kSealedFloor);
+    restart();
+    mirror.append(batch_at(0, 2, 0, of_producer(0, false)), kSealedFloor);
+    REQUIRE(mirror.producers.find(1) == nullptr);
+    restart();
+    mirror.append(batch_at(0, 3, 0, of_producer(1, false)), kSealedFloor + 1);
+    REQUIRE(mirror.producers.producers().size() == 2);
+}
+
+TEST_CASE("Neither a restore nor a flipped bit looks like a cut-over") {
+    REQUIRE(log::cut_over_of(kSealedFloor + 10'000) == 0);
+    for (int bit = 0; bit < 32; ++bit) {
+        REQUIRE(log::cut_over_of(7 ^ (1 << bit)) <= 0);
+        REQUIRE(log::cut_over_of(kSealedFloor ^ (1 << bit)) <= 1);
+    }
+}
+
+TEST_CASE("The closing record of an earlier release resets the producers, also during a repair") {
+    const auto closing = log::parse_batch_header(batch_at(5, 1, 20'000, {.control = true})).value();
+    Sealed mirror;
+    mirror.producers.apply(closing, std::nullopt);
+    REQUIRE(mirror.producers.find(0) == nullptr);
     log::AppendTrail trail;
-    trail.note(log::parse_batch_header(Sealed().missing().back()).value(), std::nullopt);
+    trail.note(closing, std::nullopt);
     REQUIRE(trail.batches().size() == 1);
 }
 
@@ -80,7 +107,9 @@ TEST_CASE("A mirror record survives being stored, and a later version is refused
                               .is_failover = true,
                               .cut_overs = {{4, {10, 2, 12, 300, {{7, 8}}}}},
                               .aborted_count = 1,
-                              .promoted_at = 123};
+                              .promoted_at = 123,
+                              .released = {4},
+                              .owes_limits = true};
     REQUIRE(decode_mirror(encode(record)).value() == record);
     REQUIRE(decode_mirror(R"({"version":2})").error().code == Errc::unsupported);
     REQUIRE(decode_mirror(R"({"version":1,"link":"old"})").error().code == Errc::malformed);

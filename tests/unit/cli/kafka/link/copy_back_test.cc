@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "cli/kafka/link/copy_back_groups.h"
+#include "lib/kafka/link_positions.h"
 #include "lib/kafka/record.h"
 
 namespace millrace::cli::copy_back_test {
@@ -205,17 +206,35 @@ TEST_CASE("Only promoted topics go back, and only to the topic that they came fr
     REQUIRE_THAT(refusal("a"), Contains("belongs to other"));
 }
 
-TEST_CASE("The offsets of a group go back raised only, and not beyond the end") {
+TEST_CASE(
+    "The offsets of a group go back unless it has moved at the source, and not beyond the end") {
     const auto at = [](int index) { return kafka::TopicPartition{"t", kafka::PartitionId(index)}; };
-    const OffsetsToCommit wanted =
-        offsets_to_commit({{at(0), {15, 1000, "note"}}, {at(1), {99}}, {at(2), {5}}, {at(3), {7}}},
-                          {{at(0), {10}}, {at(2), {6}}}, {{at(0), 20}, {at(1), 20}, {at(2), 20}});
+    const OffsetsToCommit wanted = offsets_to_commit(
+        {{at(0), {15, 1000, "note"}}, {at(1), {99}}, {at(2), {5}}, {at(3), {7}}},
+        {{at(0), {10}}, {at(2), {6}}}, {{at(0), 20}, {at(1), 20}, {at(2), 20}}, {});
     REQUIRE(wanted.offsets.size() == 2);
     REQUIRE(wanted.offsets.at(at(0)).offset == 15);
     REQUIRE(wanted.offsets.at(at(0)).leader_epoch == -1);
     REQUIRE(wanted.offsets.at(at(0)).metadata == "note");
     REQUIRE(wanted.offsets.at(at(1)).offset == 20);
-    REQUIRE(wanted.is_ahead_at_source);
+    REQUIRE(wanted.kept == std::vector<std::string>{"t-2 at 6, not 5"});
+    const OffsetsToCommit reset =
+        offsets_to_commit({{at(0), {2}}}, {{at(0), {10}}}, {{at(0), 20}}, {{at(0), 10}});
+    REQUIRE(reset.offsets.at(at(0)).offset == 2);
+}
+
+TEST_CASE("A position follows the side that has changed") {
+    using enum kafka::PositionStep;
+    REQUIRE(kafka::compare_positions(7, 5, 7) == equal);
+    REQUIRE(kafka::compare_positions(-1, 5, 5) == follow);
+    REQUIRE(kafka::compare_positions(5, 5, 2) == follow);
+    REQUIRE(kafka::compare_positions(7, 5, 9) == follow);
+    REQUIRE(kafka::compare_positions(2, 5, 5) == keep);
+    REQUIRE(kafka::compare_positions(9, 5, 7) == keep);
+    REQUIRE(kafka::compare_positions(9, -1, 7) == keep);
+    REQUIRE(kafka::compare_positions(5, 5, -1) == keep);
+    REQUIRE(kafka::compare_positions(9, 5, 2) == conflict);
+    REQUIRE(kafka::compare_positions(2, 5, 9) == conflict);
 }
 
 }  // namespace
