@@ -15,8 +15,9 @@ namespace {
 using DescribedLink = kafka::DescribeLinksResponse::Link;
 
 // Each has a series at 0, so that a dashboard can tell "no problem" from "no data".
-constexpr auto kLinkProblemKinds = std::to_array<std::string_view>(
-    {"source", "topics", "settings", "groups", "acls", "quotas", "brokers"});
+constexpr auto kLinkProblemKinds =
+    std::to_array<std::string_view>({"source", "topics", "schemas", "settings", "groups", "acls",
+                                     "quotas", "differences", "brokers"});
 
 // What a link and each of its topics both have.
 struct CopyFigures {
@@ -25,6 +26,7 @@ struct CopyFigures {
     std::int64_t lag_records = -1;
     std::int64_t lag_ms = -1;
     std::int64_t stopped = 0;
+    std::int64_t late_records = -1;
 
     // After a cut-over nothing is copied, so there is no lag that could be unknown.
     bool is_copying() const { return !is_cut_over(kafka::link_state_of(state)); }
@@ -87,12 +89,21 @@ void write_link_metrics(const std::vector<DescribedLink>& links, runtime::Metric
                 topic.partitions, [](const auto& partition) { return partition.is_stopped; });
             whole.stopped += stopped;
             of_topics.push_back({whole.labels + "," + runtime::label("topic", topic.name),
-                                 topic.state, topic.lag_records, topic.lag_ms, stopped});
+                                 topic.state, topic.lag_records, topic.lag_ms, stopped,
+                                 topic.late_records});
         }
         of_links.push_back(std::move(whole));
     }
     write_copy_figures("millrace_broker_link_", "a link", of_links, out);
     write_copy_figures("millrace_broker_link_topic_", "a mirror topic", of_topics, out);
+    out.family("millrace_broker_link_topic_late_records",
+               "Offsets that the source has beyond the cut-over of a topic; only while known.");
+    for (const CopyFigures& topic : of_topics) {
+        if (topic.late_records >= 0) {
+            out.sample(topic.labels + "," + runtime::label("state", topic.state),
+                       topic.late_records);
+        }
+    }
     out.family("millrace_broker_link_bytes_per_second", "The rate at which a link copies.");
     for (const DescribedLink& link : links) {
         out.sample(runtime::label("link", link.name), link.bytes_per_second);

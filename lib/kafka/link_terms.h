@@ -2,13 +2,24 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <string_view>
 
 #include "lib/base/enum_names.h"
 
 namespace millrace::kafka {
 
-enum class LinkAction : std::int8_t { create, update, pause, resume, promote, failover, remove };
+enum class LinkAction : std::int8_t {
+    create,
+    update,
+    pause,
+    resume,
+    promote,
+    failover,
+    remove,
+    attach,
+    detach
+};
 
 // How stopped partitions go on. Each remedy applies only to the stops that name it.
 enum class LinkRemedy : std::int8_t {
@@ -45,8 +56,26 @@ constexpr bool is_cut_over(LinkState state) {
     return state == LinkState::promoted || state == LinkState::failed_over;
 }
 
+inline constexpr std::string_view kSchemasTopic = "_schemas";
+
+// The source's own monitoring never stops writing these topics, so a link takes them only if its
+// pattern spells them out.
+constexpr bool is_left_out_by_default(std::string_view topic, std::string_view pattern) {
+    for (const std::string_view prefix :
+         {"__amazon_msk_canary", "__strimzi_canary", "__CruiseControlMetrics",
+          "__KafkaCruiseControl", "strimzi.cruisecontrol.", "_confluent-metrics",
+          "_confluent-telemetry-metrics"}) {
+        if (topic.starts_with(prefix)) {
+            return !pattern.contains(prefix);
+        }
+    }
+    return false;
+}
+
 // The settings of a link, besides those of Kafka's clients for TLS and SASL.
 namespace link_setting {
+// A request has a longer value in pieces of this size, all under its name.
+inline constexpr std::size_t kPieceBytes = INT16_MAX;
 inline constexpr std::string_view kSource = "bootstrap.servers";
 inline constexpr std::string_view kTopics = "topics";  // a pattern, as kafka-topics.sh reads it
 inline constexpr std::string_view kGroups = "groups";  // likewise; without it no offsets are copied
@@ -57,7 +86,11 @@ inline constexpr std::string_view kRate = "rate.bytes";  // per second, for the 
 inline constexpr std::string_view kConnections = "connections";
 inline constexpr std::string_view kReplicationFactor = "replication.factor";
 inline constexpr std::string_view kFollowLogStart = "follow.log.start";  // true by default
-// Topics that the source once promoted from this cluster become its mirrors.
+inline constexpr std::string_view kExcludedTopics = "topics.exclude";    // a pattern
+// Unless it is false, kSchemasTopic is copied even if the pattern of topics does not match it.
+inline constexpr std::string_view kSchemas = "schemas";
+inline constexpr std::string_view kSkipLost = "skip.lost";  // applies that remedy without an order
+// Topics that exist on both sides are attached.
 inline constexpr std::string_view kReverse = "reverse";
 // How long the source must stand still before a promotion completes.
 inline constexpr std::string_view kQuietTime = "promote.quiet.ms";

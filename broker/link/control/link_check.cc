@@ -71,19 +71,30 @@ Job<> check_groups(const LinkContext& link, OffsetCopy& offsets, Findings& findi
             {"groups", false,
              "the link has no pattern of groups, so consumers find no offsets here"});
     }
-    if (const auto found = co_await offsets.run(false)) {
-        add_list(findings, "groups",
-                 "these groups have members at the source, which read again what they do not "
-                 "commit before the cut-over",
-                 found->active_groups);
-        add_list(findings, "groups", "the state of these share groups is not copied",
-                 found->share_groups);
-    } else {
-        findings.push_back({"groups", false, found.error().message});
+    const auto found = co_await offsets.run(false);
+    if (!found) {
+        findings.push_back({"groups", true, found.error().message});
+        co_return {};
     }
-    const auto& occupied = offsets.groups_with_members_here();
-    add_list(findings, "groups", "these groups have members here, and take no offsets",
-             {occupied.begin(), occupied.end()});
+    add_list(findings, "copied", fmt::format("the positions of {} groups", found->copied.size()),
+             found->copied);
+    add_list(findings, "groups",
+             "these groups have members at the source, which read again what they do not "
+             "commit before the cut-over",
+             found->active_groups);
+    add_list(findings, "groups",
+             "these groups use group.protocol=streams, and need group.protocol=classic here",
+             found->streams_groups);
+    add_list(
+        findings, "groups",
+        "no offset is copied, because the source has no such group or the link lacks Describe on it",
+        found->unseen);
+    add_list(findings, "groups", "these differ", found->differences);
+    add_list(findings, "groups",
+             "the source has dropped positions of these groups, which stay here", found->gone);
+    if (!found->conflicts.empty()) {
+        findings.push_back({"groups", true, summary_of(found->conflicts)});
+    }
     co_return {};
 }
 
@@ -106,11 +117,23 @@ Job<> check_settings(SettingsCopy& settings, const std::vector<MirrorTopic>& top
     co_return {};
 }
 
+Job<> check_grants(LinkContext& link, Findings& findings) {
+    for (const auto& [kind, is_wanted, run] : kGrantCopies) {
+        if (link.settings.*is_wanted && link.copies_grants()) {
+            const Status copied = co_await run(link);
+            findings.push_back({copied ? "copied" : kind, false,
+                                copied ? fmt::format("the {}", kind) : copied.error().message});
+        }
+    }
+    add_list(findings, "differences", "these stay as they are here", link.all_differences());
+    co_return {};
+}
+
 Job<> check_transactions(const LinkContext& link, const std::vector<MirrorTopic>& topics,
                          Findings& findings) {
     const Result<Ends> ends = co_await ask_source_ends(link, topics, SourceEnd::high_watermark);
     if (!ends) {
-        findings.push_back({"source", false, ends.error().message});
+        findings.push_back({"source", true, ends.error().message});
         co_return {};
     }
     const Result<Ends> stable = co_await ask_source_ends(link, topics, SourceEnd::last_stable);
@@ -125,26 +148,59 @@ Job<> check_transactions(const LinkContext& link, const std::vector<MirrorTopic>
     co_return {};
 }
 
+// A promotion needs every leader to reach the source, and the source to stand still.
+void check_partitions(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                      Findings& findings) {
+    std::vector<std::string> written;
+    std::vector<std::string> stuck;
+    for (const MirrorTopic& topic : topics) {
+        const TopicFacts facts = link.facts_of(topic);
+        if (std::ranges::any_of(facts.partitions, &PartitionFacts::is_written)) {
+            written.push_back(topic.name);
+        }
+        for (const PartitionFacts& one : facts.partitions) {
+            if (link.controls.services.metadata.partition(topic.name, one.index)->leader < 0) {
+                stuck.push_back(fmt::format("{}-{} has no leader here", topic.name, one.index));
+            } else if (one.report != nullptr && !one.report->is_done &&
+                       !one.report->problem.empty()) {
+                stuck.push_back(
+                    fmt::format("{}-{}: {}", topic.name, one.index, one.report->problem));
+            }
+        }
+    }
+    add_list(findings, "source",
+             "a promotion waits for these topics, which were written in the last minute; stop "
+             "their producers, or detach them",
+             written);
+    if (!stuck.empty()) {
+        findings.push_back({"brokers", true, summary_of(stuck)});
+    }
+}
+
+// The mirrors, and the other topics that the source shows.
+void list_topics(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+                 Findings& findings) {
+    const auto names = to_vector<std::string>(topics, &MirrorTopic::name);
+    add_list(findings, "copied", fmt::format("the records of {} topics", names.size()), names);
+    std::vector<std::string> others = key_vector(link.metadata->topics);
+    std::erase_if(others, [&](const std::string& name) {
+        return link.metadata->topics.at(name).is_internal ||
+               std::ranges::binary_search(names, name);
+    });
+    add_list(findings, "topics", "these topics of the source are not being copied", others);
+}
+
 }  // namespace
 
-Findings findings_in(const LinkStatus& status) {
+Findings findings_in(const LinkStatus& status, const LinkContext& link) {
     Findings findings;
-    if (kafka::link_state_of(status.state) == LinkState::paused) {
-        findings.push_back(
-            {"stopped", true,
-             fmt::format("the link is paused; run `millrace link resume {}`", status.name)});
+    for (const std::string& obstacle : promotion_obstacles(link, link.topics())) {
+        findings.push_back({"stopped", true, obstacle});
     }
     std::vector<std::string> behind;
     std::vector<std::string> late;
     for (const LinkStatus::Topic& topic : status.topics) {
-        const auto stopped = std::ranges::find_if(
-            topic.partitions, [](const auto& partition) { return partition.is_stopped; });
-        if (stopped != topic.partitions.end()) {
-            findings.push_back(
-                {"stopped", true,
-                 fmt::format("{}-{}: {}", topic.name, stopped->index, stopped->problem)});
-        } else if (topic.lag_records != 0 &&
-                   kafka::link_state_of(topic.state) != LinkState::failed_over) {
+        if (topic.lag_records != 0 && kafka::link_state_of(topic.state) != LinkState::failed_over) {
             behind.push_back(topic.lag_records < 0
                                  ? topic.name + " (unknown)"
                                  : fmt::format("{} ({} records)", topic.name, topic.lag_records));
@@ -156,9 +212,8 @@ Findings findings_in(const LinkStatus& status) {
     add_list(findings, "lag", "these topics are behind", behind);
     add_list(findings, "source", "the source has records beyond the cut-over of", late);
     for (const LinkStatus::Problem& problem : status.problems) {
-        if (problem.kind == "topics" || problem.kind == "acls" || problem.kind == "quotas") {
-            findings.push_back(
-                {problem.kind == "topics" ? "topics" : "users", false, problem.message});
+        if (problem.kind == "schemas" || problem.kind == "settings") {
+            findings.push_back({problem.kind, false, problem.message});
         }
     }
     return findings;
@@ -168,15 +223,23 @@ Job<Findings> check_source(LinkContext& link, SourceWork& work) {
     CO_TRY(co_await work.topics().read_metadata());
     std::vector<MirrorTopic> topics = link.topics();
     std::erase_if(topics, [&](const MirrorTopic& topic) {
-        return !topic.record->fetches() || link.at_source(topic) == nullptr;
+        return topic.record->phase >= mirror::Phase::stopping || link.at_source(topic) == nullptr;
     });
     Findings findings;
     if (const std::string missing = work.topics().missing(); !missing.empty()) {
         findings.push_back({"topics", false, "this cluster still lacks " + missing});
     }
-    std::array checks{
-        check_users(link, findings), check_settings(work.settings(), topics, findings),
-        check_transactions(link, topics, findings), check_groups(link, work.offsets(), findings)};
+    for (const LinkStatus::Problem& problem : work.problems()) {
+        if (problem.kind == "topics") {
+            findings.push_back({"topics", true, problem.message});
+        }
+    }
+    list_topics(link, topics, findings);
+    check_partitions(link, topics, findings);
+    std::array checks{check_users(link, findings), check_grants(link, findings),
+                      check_settings(work.settings(), topics, findings),
+                      check_transactions(link, topics, findings),
+                      check_groups(link, work.offsets(), findings)};
     CO_TRY(co_await jobs::in_parallel(checks.size(), checks.size(),
                                       [&](std::size_t i) { return std::move(checks.at(i)); }));
     co_return findings;

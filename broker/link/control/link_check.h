@@ -1,4 +1,4 @@
-// Lists what a cut-over would break, and what would keep a promotion from completing.
+// A dry run of a promotion: what would keep it from completing, what is copied, and what is not.
 #pragma once
 
 #include "broker/link/copy/source_work.h"
@@ -8,8 +8,8 @@ namespace millrace::broker::link {
 
 using Findings = std::vector<LinkStatus::Finding>;
 
-// What the status shows. Pure.
-Findings findings_in(const LinkStatus& status);
+// What is known without the source.
+Findings findings_in(const LinkStatus& status, const LinkContext& link);
 
 // What only the source can tell.
 Job<Findings> check_source(LinkContext& link, SourceWork& work);

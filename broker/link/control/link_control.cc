@@ -29,9 +29,10 @@ LinkControl::LinkControl(const api::Peers& peers, api::Services& services, const
       x_writer(x_znodes, services),
       x_reports(services, peers),
       x_brokers(api::with_timeouts(peers, kCommitTimeout), "link-offsets"),
-      x_controls{peers.runtime, services,  records,
-                 x_znodes,      store,     x_writer,
-                 x_reports,     x_brokers, std::move(check_epoch_floor)} {
+      x_controls{peers.runtime,   services,  records,
+                 x_znodes,        store,     x_writer,
+                 x_reports,       x_brokers, std::move(check_epoch_floor),
+                 sources.access()} {
     x_jobs.start(keep_polling(), [](const Status& /*never*/) {});
 }
 
@@ -62,32 +63,28 @@ void LinkControl::follow_links() {
                            std::make_unique<LinkRunner>(x_controls, name, link.record,
                                                         settings.value_or(none), link.source)};
         if (link.needs_old_secret && link.source) {
-            renew_secrets(name, link.record);
+            x_jobs.start(renew_secrets(name, link.record.settings), [name](const Status& stored) {
+                if (!stored) {
+                    log_warning("link", "the link {} still needs password.encoder.old.secret: {}",
+                                name, stored.error().message);
+                }
+            });
         }
     }
 }
 
-void LinkControl::renew_secrets(const std::string& name, const LinkRecord& record) {
-    const Config& config = x_controls.services.config.in_force();
-    const auto plain = decrypt_secrets(config, record.settings);
-    const auto renewed = plain ? encrypt_secrets(config, plain->values) : fail(plain.error());
-    const auto edit = [name, before = record.settings, renewed](LinkRecords& links) -> Status {
-        if (const auto link = links.find(name);
-            link != links.end() && link->second.settings == before) {
-            link->second.settings = TRY(Result<SettingMap>(renewed));
+Job<> LinkControl::renew_secrets(std::string name, SettingMap before) {
+    const PlainSettings plain = CO_TRY(co_await x_controls.access.decrypt(before));
+    const SettingMap renewed = CO_TRY(co_await x_controls.access.encrypt(plain.values));
+    CO_TRY(co_await x_controls.change_links([&](LinkRecords& links) {
+        if (links.contains(name) && links.at(name).settings == before) {
+            links.at(name).settings = renewed;
         }
-        return {};
-    };
-    x_jobs.start(x_controls.change_links(edit), [name](const Status& stored) {
-        if (stored) {
-            log_info("link",
-                     "the secrets of the link {} are stored under password.encoder.secret now",
-                     name);
-        } else {
-            log_warning("link", "the link {} still needs password.encoder.old.secret: {}", name,
-                        stored.error().message);
-        }
-    });
+        return Status();
+    }));
+    log_info("link", "the secrets of the link {} are stored under password.encoder.secret now",
+             name);
+    co_return {};
 }
 
 void LinkControl::poll_soon() {
@@ -137,12 +134,18 @@ Result<LinkRunner*> LinkControl::runner_of(const std::string& name) const {
 
 OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
     const auto action = static_cast<kafka::LinkAction>(request.action);
-    if (action == kafka::LinkAction::create || action == kafka::LinkAction::update) {
-        co_return co_await x_setup.run(request, by);
-    }
     CO_TRY(co_await next_reports());
-    const LinkContext& link = CO_TRY(runner_of(request.name))->context();
-    auto outcome = co_await carry_out(link, request, by);
+    using enum kafka::LinkAction;
+    // A check copies the latest revocations, which the order would hold back.
+    if (action == promote && CO_TRY(runner_of(request.name))->context().copies_grants()) {
+        Future<Findings> checked = x_running.at(request.name).runner->check();
+        (void)co_await checked;
+        CO_TRY(co_await next_reports());
+    }
+    const bool is_setup = action == create || action == update || action == attach;
+    const LinkRunner* ordered = is_setup ? nullptr : CO_TRY(runner_of(request.name));
+    auto outcome =
+        co_await (is_setup ? x_setup.run(request, by) : carry_out(*ordered, request, by));
     if (const auto runner = runner_of(request.name); runner && outcome) {
         (*runner)->hurry();
     }
@@ -159,7 +162,7 @@ std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
     return links;
 }
 
-Job<std::vector<LinkStatus>> LinkControl::describe(kafka::DescribeLinksRequest request) {
+Job<kafka::DescribeLinksResponse> LinkControl::describe(kafka::DescribeLinksRequest request) {
     CO_TRY(co_await next_reports());
     const LinkRunner* named = request.name.empty() ? nullptr : CO_TRY(runner_of(request.name));
     std::vector<LinkStatus> links = named == nullptr
@@ -168,13 +171,22 @@ Job<std::vector<LinkStatus>> LinkControl::describe(kafka::DescribeLinksRequest r
     if (request.with_check) {
         CO_TRY(co_await add_findings(links));
     }
-    co_return links;
+    for (LinkStatus& link : request.with_grants ? std::span(links) : std::span<LinkStatus>()) {
+        Made shared = CO_TRY(co_await read_made(x_znodes, link.name, MadeKind::acls));
+        shared.merge(CO_TRY(co_await read_made(x_znodes, link.name, MadeKind::quotas)));
+        link.shared_grants.assign(shared.begin(), shared.end());
+    }
+    co_return kafka::DescribeLinksResponse{.links = std::move(links), .has_host_ranges = true};
 }
 
 Job<> LinkControl::add_findings(std::vector<LinkStatus>& links) {
     std::vector<std::pair<Findings*, Future<Findings>>> checks;
     for (LinkStatus& link : links) {
-        link.findings = findings_in(link);
+        const auto* opened = find_value(x_sources.all(), link.name);
+        if (opened != nullptr && !opened->source && opened->source.error().code == Errc::busy) {
+            co_return fail(opened->source.error());
+        }
+        link.findings = findings_in(link, x_running.at(link.name).runner->context());
         if (!has_ended(link.state)) {
             checks.emplace_back(&link.findings, x_running.at(link.name).runner->check());
         }

@@ -22,7 +22,7 @@ class LinkControl {
     void links_changed();
     bool is_deposed() const { return x_znodes.is_deposed(); }
     OrderJob alter(kafka::AlterLinkRequest request, events::Asker by);
-    Job<std::vector<LinkStatus>> describe(kafka::DescribeLinksRequest request);
+    Job<kafka::DescribeLinksResponse> describe(kafka::DescribeLinksRequest request);
     std::vector<LinkStatus> snapshot(bool with_partitions) const;
 
  private:
@@ -32,7 +32,7 @@ class LinkControl {
     };
 
     void follow_links();
-    void renew_secrets(const std::string& name, const LinkRecord& record);
+    Job<> renew_secrets(std::string name, SettingMap before);
     void poll_soon();
     Job<> keep_polling();
     // Ends once the brokers have reported, before the runners act on the reports.

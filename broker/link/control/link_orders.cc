@@ -36,53 +36,31 @@ std::unexpected<Error> refuse_order(std::string why) {
     return fail(Errc::invalid_argument, std::move(why));
 }
 
-// The name of a topic stands for that topic alone, although its dots would match others too.
-Result<std::vector<MirrorTopic>> chosen_topics(const LinkContext& link,
-                                               const std::string& pattern) {
+// The topics of the link among these. The schemas that came unasked leave with the last mirror.
+std::vector<MirrorTopic> chosen_topics(const LinkContext& link, const std::set<std::string>& names,
+                                       bool is_cut_over) {
     std::vector<MirrorTopic> topics = link.topics();
-    if (pattern.empty()) {
-        return topics;
-    }
-    if (const auto named = std::ranges::find(topics, pattern, &MirrorTopic::name);
-        named != topics.end()) {
-        return std::vector{*named};
-    }
-    const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
+    const bool are_last = is_cut_over && std::ranges::all_of(topics, [&](const MirrorTopic& topic) {
+                              return names.contains(topic.name) ||
+                                     topic.record->phase >= Phase::stopping ||
+                                     link.settings.implies_topic(topic.name);
+                          });
     std::erase_if(topics, [&](const MirrorTopic& topic) {
-        return !filter.matches(topic.name).value_or(false);
+        return !names.contains(topic.name) && !(are_last && topic.record->fetches());
     });
-    if (topics.empty()) {
-        return refuse_order(
-            fmt::format("no topic of the link {} matches {:.300}", link.name, pattern));
-    }
     return topics;
 }
 
-std::optional<std::pair<std::int32_t, mirror::Stop>> first_stop(const LinkContext& link,
-                                                                const MirrorTopic& topic) {
-    for (const PartitionFacts& partition : link.facts_of(topic).partitions) {
-        if (const mirror::Stop stop = partition.stop(*topic.record);
-            topic.record->fetches() && stop.cause != StopCause::none) {
-            return std::pair(partition.index, stop);
-        }
-    }
-    return std::nullopt;
-}
-
-Result<OrderPlan> plan_promotion(const LinkContext& link, const std::vector<MirrorTopic>& topics,
+Result<OrderPlan> plan_promotion(const LinkRunner& runner, const std::vector<MirrorTopic>& topics,
                                  bool is_whole) {
-    if (link.record.is_paused && !link.record.is_closed()) {
-        return refuse_order(fmt::format(
-            "the link {0} is paused; run `millrace link resume {0}` first, or fail it over",
-            link.name));
+    if (const auto obstacles = promotion_obstacles(runner.context(), topics); !obstacles.empty()) {
+        return refuse_order(obstacles.front());
+    }
+    if (is_whole && !runner.refused_topics().empty()) {
+        return refuse_order("the promotion would wait for " + runner.refused_topics());
     }
     OrderPlan plan;
     for (const MirrorTopic& topic : topics) {
-        if (const auto stopped = first_stop(link, topic)) {
-            return refuse_order(fmt::format("{}-{} is stopped, so records may be missing. {}",
-                                            topic.name, stopped->first,
-                                            describe_stop(link.name, topic.name, stopped->second)));
-        }
         if (topic.record->phase == Phase::rewinding && !is_whole) {
             return fail(Errc::busy, fmt::format("the logs of {} are being changed", topic.name));
         }
@@ -114,9 +92,19 @@ Result<OrderPlan> plan_failover(const LinkContext& link, const std::vector<Mirro
     return plan;
 }
 
+Result<OrderPlan> plan_detachment(const LinkContext& link, const std::string& pattern) {
+    const auto names = TRY(names_matching(topic_names(link), pattern, link.name));
+    OrderPlan plan = TRY(plan_failover(link, chosen_topics(link, names, false), false));
+    plan.concerned = to_vector<std::string>(names);
+    plan.change_link = [names](LinkRecord& record) {
+        record.detached.insert(names.begin(), names.end());
+    };
+    return plan;
+}
+
 // The copy is deleted only if the link can be expected to create the topic again.
 Result<bool> is_copied_anew(const LinkContext& link, const MirrorTopic& topic) {
-    const auto stopped = first_stop(link, topic);
+    const auto stopped = link.facts_of(topic).first_stop(*topic.record);
     if (!stopped || stopped->second.cause == StopCause::own_records ||
         topic.record->has_own_records()) {
         return false;
@@ -139,8 +127,12 @@ Result<OrderPlan> plan_resumption(const LinkContext& link, const std::vector<Mir
         (is_whole && remedy != LinkRemedy::none)) {
         return refuse_order("a remedy changes records, so name its topics with --topics");
     }
-    if (link.record.is_closed() && !link.has_fetching_topics()) {
-        return refuse_order(fmt::format("the link {} has ended, and cannot be resumed", link.name));
+    const auto has_left = [](const auto& topic) { return topic.record->phase >= Phase::stopping; };
+    if (link.record.is_closed() && std::ranges::all_of(topics, has_left)) {
+        return refuse_order(
+            fmt::format("the link {0} has ended, and cannot be resumed; to copy again, run "
+                        "`millrace link attach {0} --topics '.*'`",
+                        link.name));
     }
     OrderPlan plan;
     for (const MirrorTopic& topic : topics) {
@@ -191,13 +183,22 @@ Result<OrderPlan> plan_deletion(const LinkContext& link, const std::vector<Mirro
     return plan;
 }
 
-Result<OrderPlan> plan_order(const LinkContext& link, const kafka::AlterLinkRequest& request) {
+Result<OrderPlan> plan_order(const LinkRunner& runner, const kafka::AlterLinkRequest& request) {
+    const LinkContext& link = runner.context();
     const auto action = static_cast<LinkAction>(request.action);
     const bool is_whole = request.topics.empty();
     if (!is_whole && (action == LinkAction::pause || action == LinkAction::remove)) {
         return refuse_order("only a whole link can be paused or deleted");
     }
-    const std::vector<MirrorTopic> topics = TRY(chosen_topics(link, request.topics));
+    if (action == LinkAction::detach) {
+        return plan_detachment(link, request.topics);
+    }
+    std::vector<MirrorTopic> topics = link.topics();
+    if (!is_whole) {
+        const auto all = to_set<std::string>(topics, &MirrorTopic::name);
+        topics = chosen_topics(link, TRY(names_matching(all, request.topics, link.name)),
+                               action != LinkAction::resume);
+    }
     if (action == LinkAction::pause) {
         return OrderPlan{.change_link = [](LinkRecord& record) { record.is_paused = true; }};
     }
@@ -205,7 +206,7 @@ Result<OrderPlan> plan_order(const LinkContext& link, const kafka::AlterLinkRequ
         return plan_resumption(link, topics, is_whole, static_cast<LinkRemedy>(request.remedy));
     }
     if (action == LinkAction::promote) {
-        return plan_promotion(link, topics, is_whole);
+        return plan_promotion(runner, topics, is_whole);
     }
     if (action == LinkAction::failover) {
         return plan_failover(link, topics, is_whole);
@@ -224,8 +225,10 @@ events::Event event_of(const kafka::AlterLinkRequest& request, const events::Ask
                                                {"link_deleted", "deleted"}}};
     constexpr std::array kRemedies{"", " with --set-aside-tail", " with --skip-lost",
                                    " with --accept-gaps", " with --copy-anew"};
-    const auto [kind, what] = kFromPause.at(
-        static_cast<std::size_t>(request.action - std::to_underlying(LinkAction::pause)));
+    const auto [kind, what] = request.action == std::to_underlying(LinkAction::detach)
+                                  ? Words("link_failover", "a detachment is ordered")
+                                  : kFromPause.at(static_cast<std::size_t>(
+                                        request.action - std::to_underlying(LinkAction::pause)));
     events::Event event{{kind, "link", LogLevel::info, events::Weight::audit},
                         events::of_cluster("link " + request.name),
                         what,
@@ -291,10 +294,10 @@ Job<> change_topics(const Controls& controls, const OrderPlan& plan, events::Eve
 
 }  // namespace
 
-OrderJob carry_out(const LinkContext& link, const kafka::AlterLinkRequest& request,
+OrderJob carry_out(const LinkRunner& runner, const kafka::AlterLinkRequest& request,
                    const events::Asker& by) {
-    const Controls& controls = link.controls;
-    const OrderPlan plan = CO_TRY(plan_order(link, request));
+    const Controls& controls = runner.context().controls;
+    const OrderPlan plan = CO_TRY(plan_order(runner, request));
     if (!plan.deleted_topics.empty() && !controls.services.config.values().delete_topics) {
         co_return refuse_order("a topic cannot be copied anew while delete.topic.enable is false");
     }
@@ -319,7 +322,7 @@ OrderJob carry_out(const LinkContext& link, const kafka::AlterLinkRequest& reque
         }));
         controls.services.events.emit(event);
     }
-    co_return plan.concerned;
+    co_return kafka::AlterLinkResponse{.topics = plan.concerned};
 }
 
 }  // namespace millrace::broker::link

@@ -41,22 +41,18 @@ Job<kafka::DiskSurvey> survey_of(DirectoryCalls calls) {
 
 }  // namespace
 
-Job<> check_link_room(const Controls& controls, mirror::SourceClient& client,
-                      const mirror::SourceMetadata& source, const LinkSettings& settings,
-                      const std::vector<std::string>& topics) {
+Job<> check_link_room(const LinkContext& link, const std::vector<std::string>& topics) {
+    const Controls& controls = link.controls;
     std::map<kafka::TopicPartition, std::size_t> replicas;  // at least so many are made here
     std::map<std::int32_t, std::vector<kafka::TopicPartition>> by_leader;
     for (const std::string& name : topics) {
-        const auto* topic = source.topic(name, {});
-        if (topic == nullptr || controls.services.metadata.partition_count(name) > 0) {
-            continue;
-        }
-        for (const auto& [index, partition] : topic->partitions) {
+        const auto& topic = link.metadata->topics.at(name);
+        for (const auto& [index, partition] : topic.partitions) {
             const auto& id =
                 by_leader[partition.leader].emplace_back(name, kafka::PartitionId(index));
-            replicas[id] = settings.replication_factor > 0
-                               ? static_cast<std::size_t>(settings.replication_factor)
-                               : topic->replicas;
+            replicas[id] = link.settings.replication_factor > 0
+                               ? static_cast<std::size_t>(link.settings.replication_factor)
+                               : topic.replicas;
         }
     }
     by_leader.erase(-1);
@@ -66,8 +62,8 @@ Job<> check_link_room(const Controls& controls, mirror::SourceClient& client,
     }
     DirectoryCalls to_source;
     for (const auto& [leader, partitions] : by_leader) {
-        to_source.emplace(
-            leader, ask_directories(controls.runtime.loop, client.cluster(), leader, partitions));
+        to_source.emplace(leader, ask_directories(controls.runtime.loop, link.source->cluster(),
+                                                  leader, partitions));
     }
     DirectoryCalls to_own;
     const std::vector<std::int32_t> brokers = key_vector(controls.services.metadata.all_brokers());

@@ -8,8 +8,6 @@ namespace millrace::broker::link {
 // Asks the brokers of both clusters, and ends within two seconds.
 // What is unknown by then counts as fitting. It must not be called from a callback of
 // Controls::brokers. An error names the bytes that are needed.
-Job<> check_link_room(const Controls& controls, mirror::SourceClient& client,
-                      const mirror::SourceMetadata& source, const LinkSettings& settings,
-                      const std::vector<std::string>& topics);
+Job<> check_link_room(const LinkContext& link, const std::vector<std::string>& topics);
 
 }  // namespace millrace::broker::link

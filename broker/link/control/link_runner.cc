@@ -49,6 +49,9 @@ NextRecord LinkRunner::next_record(const MirrorTopic& topic, const TopicFacts& f
     } else if (x_link.record.phase != LinkPhase::open) {
         ordered = begin_promotion(*topic.record);
     }
+    if (!ordered && x_link.settings.skips_lost && topic.record->phase == Phase::mirroring) {
+        ordered = resume(*topic.record, facts, kafka::LinkRemedy::skip_lost);
+    }
     return ordered ? ordered : routine_step(*topic.record, facts);
 }
 
@@ -80,7 +83,31 @@ bool LinkRunner::is_missed(const MirrorTopic& topic) {
     return false;
 }
 
+// The mirror record goes when a topic is deleted, so the link keeps the names of those that have left.
+void LinkRunner::note_detached() {
+    const auto note = [this](LinkRecord record) {
+        for (const MirrorTopic& topic : x_link.topics()) {
+            if (topic.record->phase < Phase::stopping) {
+                record.detached.erase(topic.name);
+            } else if (!record.is_closed()) {
+                record.detached.insert(topic.name);
+            }
+        }
+        return record;
+    };
+    const auto edit = [this, note](LinkRecords& links) {
+        if (LinkRecord* record = find_value(links, x_link.name)) {
+            *record = note(*record);
+        }
+        return Status();
+    };
+    if (x_noting.size() == 0 && note(x_link.record) != x_link.record) {
+        x_noting.start(x_link.controls.change_links(edit), [](const Status& /*tried again*/) {});
+    }
+}
+
 bool LinkRunner::step() {
+    note_detached();
     std::erase_if(x_missed,
                   [this](const auto& one) { return !x_link.controls.records.contains(one.first); });
     bool is_changing = false;
@@ -96,7 +123,7 @@ bool LinkRunner::step() {
             write(topic, *topic.record);
             continue;
         }
-        if (is_promoted) {
+        if (is_promoted && !topic.record->owes_limits) {
             continue;
         }
         const TopicFacts facts = x_link.facts_of(topic);
@@ -105,8 +132,11 @@ bool LinkRunner::step() {
         }
         if (const auto ends = group_limits(*topic.record, facts)) {
             endings.push_back({topic, after_group_limits(*topic.record, facts)});
+            const bool is_cut = topic.record->phase == Phase::rewinding;
             for (const auto& [index, end] : *ends) {
-                limits.push_back({topic.name, index, end});
+                limits.push_back({topic.name, index, end, is_cut,
+                                  is_cut && topic.record->resumes == 0,
+                                  is_promoted ? topic.record->promoted_at : -1});
             }
         } else if (const NextRecord next = next_record(topic, facts)) {
             write(topic, *next);
@@ -125,11 +155,15 @@ bool LinkRunner::step() {
 
 Job<> LinkRunner::end_phases(std::vector<Ending> endings,
                              std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits) {
-    CO_TRY(co_await lower_group_offsets(x_link.controls, limits));
-    for (const Ending& ending : endings) {
-        write(ending.topic, ending.next);
+    const Status lowered = co_await lower_group_offsets(x_link.controls, limits);
+    for (auto& [topic, next] : endings) {
+        next.owes_limits |= !lowered;
+        if (lowered ||
+            (lowered.error().code == Errc::not_found && topic.record->phase == Phase::sealing)) {
+            write(topic, next);
+        }
     }
-    co_return {};
+    co_return lowered;
 }
 
 // The lag of a link that copies nothing is not needed, and costs time for each partition.
@@ -148,11 +182,17 @@ void LinkRunner::take_sample() {
 
 LinkStatus LinkRunner::status(bool with_partitions) const {
     const Controls& controls = x_link.controls;
-    LinkStatus status{.name = x_link.name,
-                      .source_cluster_id = x_link.record.source_id(),
-                      .upstream_cluster_ids = x_link.record.upstream};
+    LinkStatus status{
+        .name = x_link.name,
+        .source_cluster_id = x_link.record.source_id(),
+        .upstream_cluster_ids = x_link.record.upstream,
+        .detached_topics = to_vector<std::string>(x_link.record.detached),
+        .copies_schemas = x_link.settings.takes_topic(kafka::kSchemasTopic) &&
+                          !x_link.record.detached.contains(std::string(kafka::kSchemasTopic))};
     for (const auto& [name, value] : x_link.record.settings) {
-        status.settings.push_back({name, is_secret(name) ? std::nullopt : std::optional(value)});
+        const bool fits = value.size() <= kafka::link_setting::kPieceBytes;
+        const std::string shown = fits ? value : fmt::format("({} bytes)", value.size());
+        status.settings.push_back({name, is_secret(name) ? std::nullopt : std::optional(shown)});
     }
     TopicSurroundings around{
         .link = x_link.record,

@@ -22,6 +22,9 @@ class LinkRunner {
     LinkStatus status(bool with_partitions) const;
     // Lists what only the source can tell. It ends in time even if the runner is destroyed.
     Future<Findings> check();
+    std::string refused_topics() const {
+        return x_work == nullptr ? "" : x_work->topics().refused();
+    }
     const LinkContext& context() const { return x_link; }
 
  private:
@@ -40,6 +43,7 @@ class LinkRunner {
     Job<> end_phases(std::vector<Ending> endings,
                      std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits);
     bool is_missed(const MirrorTopic& topic);
+    void note_detached();
     void take_sample();
 
     LinkContext x_link;
@@ -50,6 +54,7 @@ class LinkRunner {
     std::map<std::string, std::pair<std::int64_t, Instant>> x_missed;
     std::deque<Sample> x_samples;  // of the last few seconds
     jobs::Jobs x_lowering;
+    jobs::Jobs x_noting;
     jobs::Jobs x_checks;
 };
 

@@ -88,7 +88,15 @@ class BrokerLinks final : public LinkService {
         }
     }
 
-    log::MirrorRole role_of(const std::string& topic) const override {
+    void set_role(const std::string& topic, log::LogConfig& config) const override {
+        config.mirror = role_of(topic);
+        const auto found = x_mirrors.records().find(topic);
+        if (found != x_mirrors.records().end() && !found->second->released.empty()) {
+            config.released = {found->second, &found->second->released};
+        }
+    }
+
+    log::MirrorRole role_of(const std::string& topic) const {
         if (stored_record(topic) == nullptr) {
             return log::MirrorRole::none;
         }
@@ -128,14 +136,12 @@ class BrokerLinks final : public LinkService {
 
     void alter(kafka::AlterLinkRequest request, const events::Asker& by,
                std::function<void(kafka::AlterLinkResponse)> then) override {
-        serve([&](LinkControl& links) { return links.alter(std::move(request), by); },
-              &kafka::AlterLinkResponse::topics, then);
+        serve([&](LinkControl& links) { return links.alter(std::move(request), by); }, then);
     }
 
     void describe(const kafka::DescribeLinksRequest& request,
                   std::function<void(kafka::DescribeLinksResponse)> then) override {
-        serve([&](LinkControl& links) { return links.describe(request); },
-              &kafka::DescribeLinksResponse::links, then);
+        serve([&](LinkControl& links) { return links.describe(request); }, then);
     }
 
     std::vector<LinkStatus> snapshot(bool with_partitions) const override {
@@ -181,21 +187,18 @@ class BrokerLinks final : public LinkService {
         }
     }
 
-    // Puts the result of a job into a field of the response. resign answers if it ends the job.
-    template <class Response, class T>
-    void serve(const auto& make_job, T Response::* field,
-               const std::function<void(Response)>& then) {
+    // Answers with the result of a job. resign answers if it ends the job.
+    template <class Response>
+    void serve(const auto& make_job, const std::function<void(Response)>& then) {
         const Result<LinkControl*> found = control();
         if (!found) {
             then(refusal_for<Response>(found.error()));
             return;
         }
         x_open[++x_requests] = [then](const Error& why) { then(refusal_for<Response>(why)); };
-        x_jobs.start(make_job(**found), [this, number = x_requests, field, then](Result<T> result) {
+        x_jobs.start(make_job(**found), [this, number = x_requests, then](Result<Response> result) {
             x_open.erase(number);
-            Response response = result ? Response() : refusal_for<Response>(result.error());
-            response.*field = std::move(result).value_or(T());
-            then(std::move(response));
+            then(result ? *std::move(result) : refusal_for<Response>(result.error()));
         });
     }
 

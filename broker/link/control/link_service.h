@@ -26,9 +26,9 @@ class LinkService : public api::Links, public server::NodeFeature {
     static std::unique_ptr<LinkService> make(const api::Peers& peers, api::Services& services,
                                              const server::Znodes& znodes, Hooks hooks);
 
-    // The settings of a topic have been read. apply gives them to its logs, which need role_of.
+    // The settings of a topic have been read. apply gives them to its logs, which need set_role.
     virtual void settings_changed(const std::string& topic, const std::function<void()>& apply) = 0;
-    virtual log::MirrorRole role_of(const std::string& topic) const = 0;
+    virtual void set_role(const std::string& topic, log::LogConfig& config) const = 0;
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
 };
 

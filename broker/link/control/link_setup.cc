@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "broker/link/control/link_room.h"
 #include "broker/link/model/source_access.h"
@@ -32,61 +33,127 @@ std::string_view pattern_of(const LinkStatus& link) {
     return found == link.settings.end() || !found->value ? std::string_view() : *found->value;
 }
 
+std::vector<std::string> mirrors_of(const Controls& controls, const std::string& link,
+                                    const std::vector<std::string>& coming) {
+    auto names = to_set<std::string>(coming);
+    for (const MirrorTopic& topic : topics_of(controls, link)) {
+        if (topic.record->phase < mirror::Phase::stopping) {
+            names.insert(topic.name);
+        }
+    }
+    return to_vector<std::string>(names);
+}
+
 }  // namespace
 
 struct LinkSetup::Trial {
-    std::string name;
-    bool is_update = false;
+    const kafka::AlterLinkRequest& request;
     SettingMap plain;
-    LinkSettings settings;
-    LinkRecord record = {};
-    std::unique_ptr<mirror::SourceClient> client = nullptr;
-    mirror::SourceMetadata source = {};
-    std::vector<std::string> topics = {};
+    LinkContext link;
+    std::optional<LinkRecord> present;
+    std::optional<LinkSettings> old_settings = std::nullopt;  // of an update
+    std::set<std::string> recalled = {};                      // see Destination
+    TopicChoice choice = {};                                  // only what the request changes
+    std::vector<std::string> failures = {};                   // of comparisons
+    std::string note = {};
+
+    bool is(kafka::LinkAction action) const { return request.action == std::to_underlying(action); }
+    bool sets_aside() const {
+        return request.remedy == std::to_underlying(kafka::LinkRemedy::set_aside_tail);
+    }
+    bool attaches() const {
+        return sets_aside() || link.settings.is_reverse || is(kafka::LinkAction::attach);
+    }
+    bool may_attach(const std::string& topic) const {
+        return attaches() || recalled.contains(topic);
+    }
+    bool changes_source() const {
+        return present && present->source_id() != link.metadata->cluster_id;
+    }
+    // An update is not refused for a topic that was in the way before it.
+    bool concerns(const std::string& topic) const {
+        const bool was_asked = old_settings && old_settings->takes_topic(topic) && !sets_aside() &&
+                               (old_settings->is_reverse || !link.settings.is_reverse);
+        return recalled.contains(topic) || (!was_asked && !is(kafka::LinkAction::attach));
+    }
+    bool recalls(const std::string& topic) const;
 };
 
-Result<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
+// Whether the request looks again at a topic that is, or once was, the link's.
+bool LinkSetup::Trial::recalls(const std::string& topic) const {
+    const auto record = value_or(link.controls.records, topic, nullptr);
+    const bool is_own = record != nullptr && record->link == link.name &&
+                        link.controls.services.metadata.topic(topic) != nullptr;
+    if (is_own && record->phase != mirror::Phase::promoted) {
+        // A comparison cannot tell whether tombstones are lost.
+        const auto stop = link.facts_of({topic, record}).first_stop(*record);
+        return record->fetches() &&
+               (!stop || stop->second.cause != mirror::StopCause::tombstones_lost) &&
+               (is(kafka::LinkAction::attach) ? stop.has_value() : changes_source() && attaches());
+    }
+    return is(kafka::LinkAction::attach) ||
+           (old_settings && !old_settings->takes_topic(topic) &&
+            link.record.detached.contains(topic) && (!is_own || record->is_failover));
+}
+
+Job<std::unique_ptr<LinkSetup::Trial>> LinkSetup::prepare(
     const kafka::AlterLinkRequest& request) const {
-    TRY(check_link_name(request.name));
+    CO_TRY(check_link_name(request.name));
+    const auto action = static_cast<kafka::LinkAction>(request.action);
+    const settings::BrokerConfig& config = x_controls.services.config;
+    const std::optional<LinkRecord> present =
+        optional_value(x_controls.store.value(), request.name);
+    if (action != kafka::LinkAction::create && !present) {
+        co_return fail(Errc::not_found, fmt::format("there is no link {}", request.name));
+    }
     SettingMap plain;
     for (const kafka::LinkSetting& setting : request.settings) {
-        if (setting.value && !plain.emplace(setting.name, *setting.value).second) {
-            return refuse_link(fmt::format("{:.100}: the request has it twice", setting.name));
+        if (!setting.value || plain.emplace(setting.name, *setting.value).second) {
+            continue;
         }
-    }
-    LinkSettings settings = TRY(read_link_settings(plain));
-    const settings::BrokerConfig& config = x_controls.services.config;
-    TRY(check_reaches_no_file(plain, config.values().link_keytab_dir));
-    const bool is_update = request.action == std::to_underlying(kafka::LinkAction::update);
-    const auto present = x_controls.store.value().find(request.name);
-    const bool exists = present != x_controls.store.value().end();
-    if (is_update && !exists) {
-        return fail(Errc::not_found, fmt::format("there is no link {}", request.name));
-    }
-    if (!is_update && exists) {
-        const auto stored = decrypt_secrets(config.in_force(), present->second.settings);
-        if (stored && stored->values == plain && !present->second.is_closed()) {
-            return nullptr;
+        std::string& begun = plain.at(setting.name);
+        if (begun.empty() || begun.size() % kafka::link_setting::kPieceBytes != 0) {
+            co_return refuse_link(fmt::format("{:.100}: the request has it twice", setting.name));
         }
-        return refuse_link(
-            fmt::format("the link {} exists already{}", request.name,
-                        present->second.is_closed()
-                            ? " and has ended; delete it first, or choose another name"
-                            : " with other settings; millrace link update changes them"));
+        begun += *setting.value;
+    }
+    if (action == kafka::LinkAction::attach) {
+        plain = CO_TRY(co_await x_controls.access.decrypt(present->settings)).values;
+    }
+    LinkSettings settings = CO_TRY(read_link_settings(plain));
+    CO_TRY(check_reaches_no_file(plain, config.values().link_keytab_dir));
+    auto trial = std::make_unique<Trial>(
+        request, plain,
+        LinkContext{x_controls, request.name, present.value_or(LinkRecord()), std::move(settings)},
+        present);
+    if (action == kafka::LinkAction::create && present) {
+        const auto stored = co_await x_controls.access.decrypt(present->settings);
+        if (!stored || stored->values != plain || present->is_closed()) {
+            co_return refuse_link(fmt::format(
+                "the link {} exists already{}", request.name,
+                present->is_closed()
+                    ? " and has ended; millrace link attach --topics makes it copy again"
+                    : " with other settings; millrace link update changes them"));
+        }
+        if (!trial->attaches()) {
+            co_return nullptr;
+        }
+    } else if (action != kafka::LinkAction::attach) {
+        trial->link.record.settings = CO_TRY(co_await x_controls.access.encrypt(plain));
+    }
+    if (action == kafka::LinkAction::update) {
+        trial->old_settings = read_link_settings(present->settings).value_or(trial->link.settings);
     }
     if (!x_trials.is_free()) {
-        return fail(Errc::busy, "too many links are being tried at this time");
+        co_return fail(Errc::busy, "too many links are being tried at this time");
     }
-    LinkRecord record{.settings = TRY(encrypt_secrets(config.in_force(), plain))};
-    return std::make_unique<Trial>(request.name, is_update, std::move(plain), std::move(settings),
-                                   std::move(record));
+    co_return trial;
 }
 
 OrderJob LinkSetup::run(const kafka::AlterLinkRequest& request, const events::Asker& by) {
-    const std::unique_ptr<Trial> trial = CO_TRY(prepare(request));
+    const std::unique_ptr<Trial> trial = CO_TRY(co_await prepare(request));
     if (trial == nullptr) {
-        const std::vector<MirrorTopic> topics = topics_of(x_controls, request.name);
-        co_return to_vector<std::string>(topics, &MirrorTopic::name);
+        co_return kafka::AlterLinkResponse{.topics = mirrors_of(x_controls, request.name, {})};
     }
     const auto turn = co_await x_trials.take();
     const Status fits = co_await ask_source(*trial);
@@ -94,60 +161,145 @@ OrderJob LinkSetup::run(const kafka::AlterLinkRequest& request, const events::As
     if (!fits) {
         co_return refuse_link(fits.error().message);
     }
+    CO_TRY(co_await release_topics(*trial));
     CO_TRY(co_await store(*trial));
-    x_controls.services.events.emit({trial->is_update ? kLinkUpdated : kLinkCreated,
-                                     events::of_cluster("link " + trial->name),
-                                     trial->is_update ? "its settings are replaced" : "created",
+    const Status attached =
+        co_await attach_topics(trial->link, trial->choice.existing, trial->sets_aside());
+    const auto topics = mirrors_of(x_controls, request.name, trial->choice.created);
+    x_controls.services.events.emit({trial->present ? kLinkUpdated : kLinkCreated,
+                                     events::of_cluster("link " + request.name),
+                                     trial->old_settings ? "its settings are replaced"
+                                     : trial->present    ? "topics are attached"
+                                                         : "created",
                                      fmt::format("it copies {} topics from the cluster {}",
-                                                 trial->topics.size(), trial->source.cluster_id),
-                                     "", by});
-    co_return trial->topics;
+                                                 topics.size(), trial->link.record.source_id()),
+                                     trial->note, by});
+    CO_TRY(attached);
+    if (!trial->failures.empty()) {
+        co_return refuse_link(fmt::format("{}; all else is done, so repeat the command later. {}",
+                                          summary_of(trial->failures), trial->note));
+    }
+    co_return kafka::AlterLinkResponse{.topics = topics, .note = trial->note};
 }
 
 Job<> LinkSetup::ask_source(Trial& trial) const {
-    const mirror::Source source = CO_TRY(co_await Future<mirror::Source>([&](const auto& done) {
-        open_source(x_controls.runtime, x_controls.services.config, trial.plain, "", done);
-    }));
+    const mirror::Source source = CO_TRY(co_await x_controls.access.open(trial.plain, ""));
     kafka::ClientOptions options = source.client;
     options.connect_timeout = std::min(options.connect_timeout, kTrialTimeout);
     options.request_timeout = std::min(options.request_timeout, kTrialTimeout);
-    trial.client =
+    LinkContext& link = trial.link;
+    link.source =
         std::make_unique<mirror::SourceClient>(x_controls.runtime, source.bootstrap, options);
     auto metadata = co_await Future<mirror::SourceMetadata>(
-        [&](const auto& done) { trial.client->ask_metadata(std::nullopt, done); });
-    trial.source = CO_TRY(with_context(
-        "cannot use the source " + trial.settings.source.front().to_string(), std::move(metadata)));
-    if (trial.source.cluster_id == x_controls.services.cluster_id) {
+        [&](const auto& done) { link.source->ask_metadata(std::nullopt, done); });
+    link.metadata = CO_TRY(with_context(
+        "cannot use the source " + link.settings.source.front().to_string(), std::move(metadata)));
+    if (link.metadata->cluster_id == x_controls.services.cluster_id) {
         co_return refuse_link("the source is this cluster itself: both have the cluster id " +
-                              trial.source.cluster_id);
+                              link.metadata->cluster_id);
     }
-    const auto links = CO_TRY(co_await ask_source_links(*trial.client, trial.settings.is_reverse));
-    CO_TRY(judge(trial, links));
-    // A full disk must not keep a link from getting a new address or password.
-    const std::string key(kafka::link_setting::kTopics);
-    const LinkRecord* present = find_value(x_controls.store.value(), trial.name);
-    if (present != nullptr && value_or(present->settings, key, "") == trial.plain.at(key)) {
-        co_return {};
-    }
-    co_return co_await check_link_room(x_controls, *trial.client, trial.source, trial.settings,
-                                       trial.topics);
+    const auto links = CO_TRY(co_await ask_source_links(*link.source, trial.attaches()));
+    CO_TRY(choose(trial, links));
+    CO_TRY(co_await compare_topics(link, trial.choice.existing));
+    CO_TRY(judge_topics(trial));
+    CO_TRY(judge_source(trial, links));
+    CO_TRY(co_await jobs::next_turn(x_controls.runtime.loop));  // a broker's client may be calling
+    co_return co_await check_link_room(link, trial.choice.created);
 }
 
-Status LinkSetup::judge(Trial& trial, const SourceLinks& source_links) const {
+Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
     const api::Services& services = x_controls.services;
-    if (trial.source.cluster_id.empty() || trial.source.cluster_id.size() > kClusterIdBytesMax) {
+    const LinkContext& link = trial.link;
+    trial.recalled = topic_names(link);
+    if (trial.is(kafka::LinkAction::attach)) {
+        trial.recalled = TRY(names_matching(trial.recalled, trial.request.topics, link.name));
+        if (std::ranges::none_of(trial.recalled, [&](const std::string& name) {
+                return link.settings.takes_topic(name) && link.metadata->topics.contains(name);
+            })) {
+            return refuse_link(
+                "the source does not show these topics, or the link leaves them out; "
+                "millrace link update changes its patterns");
+        }
+    } else if (link.record.is_closed()) {
+        trial.note = "The link has ended; millrace link attach --topics makes it copy again.";
+        return {};
+    }
+    std::erase_if(trial.recalled, [&](const auto& name) { return !trial.recalls(name); });
+    TopicChoice& choice = trial.choice =
+        choose_topics(link.name, link.settings, *link.metadata, source_links,
+                      {services.cluster_id, services.metadata, x_controls.records,
+                       link.record.detached, services.loop.wall_now().millis, trial.recalled});
+    // The running link sees to the schemas that nobody has named, unless they return to this site.
+    const Attachment* schemas = find_by(choice.existing, kafka::kSchemasTopic, &Attachment::name);
+    const bool do_schemas_return = schemas != nullptr && schemas->is_reversal && trial.attaches();
+    const auto is_ignored = [&](const std::string& name) {
+        return !trial.concerns(name) || (link.settings.implies_topic(name) && !do_schemas_return &&
+                                         !trial.recalled.contains(name));
+    };
+    std::erase_if(choice.created, is_ignored);
+    std::erase_if(choice.refusals, [&](const auto& one) { return is_ignored(one.first); });
+    std::erase_if(choice.existing, [&](const Attachment& topic) {
+        return is_ignored(topic.name) ||
+               !(trial.may_attach(topic.name) || topic.name == kafka::kSchemasTopic);
+    });
+    return {};
+}
+
+Status LinkSetup::judge_topics(Trial& trial) const {
+    TopicChoice& choice = trial.choice;
+    for (const Attachment& topic : choice.existing) {
+        if (trial.may_attach(topic.name) || topic.is_empty()) {
+            choice.refusals.erase(topic.name);
+        }
+        if (!topic.failure.empty()) {
+            trial.failures.push_back(topic.failure);
+        }
+    }
+    if (!choice.refusals.empty()) {
+        return refuse_link(
+            summary_of(to_vector<std::string>(choice.refusals | std::views::values)) +
+            (trial.attaches()
+                 ? ""
+                 : "; --exclude-topics leaves a topic out, and --reverse makes an existing one a mirror"));
+    }
+    std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
+    const std::string tails = describe_tails(choice.existing);
+    if (!tails.empty() && !trial.sets_aside()) {
+        return refuse_link(fmt::format(
+            "nothing was changed, because this would set aside {}; {}", tails,
+            trial.failures.empty() ? "to agree, repeat the command with --set-aside-tail"
+                                   : summary_of(trial.failures) +
+                                         ", so repeat the command later, or leave that topic out"));
+    }
+    trial.note += tails.empty() ? "" : fmt::format("It sets aside {}. ", tails);
+    return {};
+}
+
+Status LinkSetup::judge_source(Trial& trial, const SourceLinks& source_links) const {
+    const api::Services& services = x_controls.services;
+    const std::string& source_id = trial.link.metadata->cluster_id;
+    if (source_id.empty() || source_id.size() > kClusterIdBytesMax) {
         return refuse_link("the source has no usable cluster id");
     }
-    std::vector<std::string>& upstream = trial.record.upstream = {trial.source.cluster_id};
-    const TopicChoice choice =
-        choose_topics(trial.name, trial.settings, trial.source, source_links,
-                      {services.cluster_id, services.metadata, x_controls.records});
-    if (!choice.refusals.empty()) {
-        return refuse_link(summary_of(choice.refusals));
+    // A restored source has its topic ids, and the leaders find out whether it has lost records.
+    const bool is_related = !trial.choice.existing.empty() ||
+                            std::ranges::any_of(trial.link.topics(), [&](const MirrorTopic& topic) {
+                                return !topic.record->source_topic_id.is_zero() &&
+                                       trial.link.at_source(topic) != nullptr;
+                            });
+    if (trial.changes_source() && !is_related && !trial.link.record.is_closed()) {
+        return refuse_link(fmt::format(
+            "the new source is the cluster {}, and the link copies the cluster {}; update it with "
+            "--reverse to compare the topics that both have, or create another link",
+            source_id, trial.present->source_id()));
     }
+    std::vector<std::string>& upstream = trial.link.record.upstream = {source_id};
+    const std::string key(kafka::link_setting::kTopics);
+    const bool is_new_pattern =
+        !trial.present || value_or(trial.present->settings, key, "") != trial.plain.at(key);
     for (const LinkStatus& link : source_links) {
-        if (leads_back(link, services.cluster_id) && choice.reversed.empty() &&
-            pattern_of(link) == trial.plain.at(std::string(kafka::link_setting::kTopics))) {
+        if (leads_back(link, services.cluster_id) && trial.choice.existing.empty() &&
+            is_new_pattern && pattern_of(link) == trial.plain.at(key)) {
             return refuse_link(
                 fmt::format("the links would form a circle: the source's link {:.64} "
                             "copies the same topics from this cluster",
@@ -160,15 +312,31 @@ Status LinkSetup::judge(Trial& trial, const SourceLinks& source_links) const {
             }
         }
     }
-    trial.topics = choice.created;
-    for (const TopicChoice::Reversal& reversal : choice.reversed) {
-        trial.topics.push_back(reversal.name);
-    }
-    for (const MirrorTopic& topic : topics_of(x_controls, trial.name)) {
-        trial.topics.push_back(topic.name);
-    }
-    std::ranges::sort(trial.topics);
     return {};
+}
+
+// The mirrors that an update takes out leave before it is stored, so that it can be repeated.
+Job<> LinkSetup::release_topics(Trial& trial) const {
+    std::vector<MirrorWriter::Change> writes;
+    for (const MirrorTopic& topic : trial.link.topics()) {
+        const bool leaves = trial.old_settings && trial.old_settings->takes_topic(topic.name) &&
+                            !trial.link.settings.takes_topic(topic.name);
+        const bool is_ending = trial.link.record.is_closed() &&
+                               trial.is(kafka::LinkAction::attach) &&
+                               topic.record->phase != mirror::Phase::promoted;
+        if (is_ending || (leaves && topic.record->phase == mirror::Phase::rewinding)) {
+            co_return fail(Errc::busy, fmt::format("the logs of {} are being changed", topic.name));
+        }
+        if (leaves && topic.record->fetches()) {
+            writes.push_back({topic.name, topic.record->revision,
+                              begin_cut_over(*topic.record, trial.link.facts_of(topic), true)});
+        }
+    }
+    if (!writes.empty()) {
+        trial.note += "These topics are detached, and accept writes: " +
+                      summary_of(to_vector<std::string>(writes, &MirrorWriter::Change::topic));
+    }
+    co_return co_await x_controls.writer.write_all(std::move(writes));
 }
 
 Job<> LinkSetup::store(const Trial& trial) const {
@@ -180,23 +348,26 @@ Job<> LinkSetup::store(const Trial& trial) const {
         co_return fail(Errc::unsupported, fmt::format("links need the feature level {}=1",
                                                       kafka::info_of(kafka::Feature::link).name));
     }
-    const auto edit = [name = trial.name, record = trial.record,
-                       is_update = trial.is_update](LinkRecords& links) -> Status {
-        const auto present = links.find(name);
-        if (is_update != (present != links.end())) {
-            return fail(Errc::busy, "the link was created or deleted meanwhile");
+    const auto edit = [&trial](LinkRecords& links) -> Status {
+        if (trial.present.has_value() != links.contains(trial.link.name) ||
+            (trial.present && links.at(trial.link.name).phase != trial.present->phase)) {
+            return fail(Errc::busy, "the link was created, ended or deleted meanwhile");
         }
-        if (!is_update && links.size() >= kLinksMax) {
+        if (!trial.present && links.size() >= kLinksMax) {
             return refuse_link(fmt::format("a cluster has at most {} links", kLinksMax));
         }
-        if (is_update && present->second.source_id() != record.source_id()) {
-            return refuse_link(
-                fmt::format("the new source is the cluster {}, and the link copies "
-                            "the cluster {}; create another link",
-                            record.source_id(), present->second.source_id()));
+        LinkRecord& record = links[trial.link.name];
+        if (!trial.present || trial.old_settings) {
+            record.settings = trial.link.record.settings;
         }
-        links[name].settings = record.settings;
-        links[name].upstream = record.upstream;
+        record.upstream = trial.link.record.upstream;
+        for (const std::string& topic : trial.choice.created) {
+            record.detached.erase(topic);
+        }
+        if (record.is_closed() &&
+            !(trial.choice.created.empty() && trial.choice.existing.empty())) {
+            record.phase = LinkPhase::open;
+        }
         return {};
     };
     co_return co_await x_controls.change_links(edit);

@@ -1,13 +1,33 @@
 #include "broker/link/copy/drain.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "broker/link/model/topic_status.h"
 #include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
-#include "lib/jobs/in_parallel.h"
 
 namespace millrace::broker::link {
+
+std::vector<std::string> promotion_obstacles(const LinkContext& link,
+                                             const std::vector<MirrorTopic>& topics) {
+    std::vector<std::string> obstacles;
+    if (link.record.is_paused && !link.record.is_closed()) {
+        obstacles.push_back(fmt::format(
+            "the link {0} is paused; run `millrace link resume {0}` first, or fail it over",
+            link.name));
+    }
+    for (const MirrorTopic& topic : topics) {
+        if (const auto stopped = link.facts_of(topic).first_stop(*topic.record)) {
+            obstacles.push_back(fmt::format("{}-{} is stopped, so records may be missing. {}",
+                                            topic.name, stopped->first,
+                                            describe_stop(link.name, topic.name, stopped->second)));
+        }
+    }
+    return obstacles;
+}
 
 std::vector<MirrorTopic> Drain::draining() const {
     std::vector<MirrorTopic> topics = x_link.topics();
@@ -60,21 +80,21 @@ Result<Ends> Drain::copied_ends(const std::vector<MirrorTopic>& topics, bool is_
     if (is_whole && missing.empty()) {
         missing = x_topics.refused();
     }
+    std::vector<MirrorTopic> taken;
     for (const MirrorTopic& topic : x_link.topics()) {
-        const bool is_taken =
-            std::ranges::binary_search(topics, topic.name, {}, &MirrorTopic::name);
-        if (!is_taken && is_whole && topic.record->phase < mirror::Phase::stopping) {
+        if (std::ranges::binary_search(topics, topic.name, {}, &MirrorTopic::name)) {
+            taken.push_back(topic);
+        } else if (is_whole && topic.record->phase < mirror::Phase::stopping) {
             missing = "the topic " + topic.name;
         }
-        if (!is_taken) {
-            continue;
-        }
-        for (const PartitionFacts& partition : x_link.facts_of(topic).partitions) {
-            const kafka::TopicPartition id{topic.name, kafka::PartitionId(partition.index)};
-            if (partition.stop(*topic.record).cause != mirror::StopCause::none) {
-                missing = "a remedy for " + id.to_string() + ", which is stopped";
-            } else if (partition.report != nullptr && partition.report->is_done) {
-                copied.emplace(id, partition.high_watermark);
+    }
+    if (const auto obstacles = promotion_obstacles(x_link, taken); !obstacles.empty()) {
+        missing = "a remedy: " + obstacles.front();
+    }
+    for (const MirrorTopic& topic : taken) {
+        for (const PartitionFacts& one : x_link.facts_of(topic).partitions) {
+            if (one.report != nullptr && one.report->is_done) {
+                copied[{topic.name, kafka::PartitionId(one.index)}] = one.high_watermark;
             }
         }
     }
@@ -113,15 +133,14 @@ Job<> Drain::cut_over(const std::vector<MirrorTopic>& topics, bool is_whole) {
     if (is_whole) {
         CO_TRY(co_await x_link.controls.change_links(close));
     }
-    std::vector<Future<>> writes;
+    std::vector<MirrorWriter::Change> writes;
     for (const MirrorTopic& topic : topics) {
         if (x_link.controls.services.metadata.topic(topic.name) != nullptr) {
-            writes.push_back(x_link.controls.writer.write(
-                {topic.name, topic.record->revision,
-                 begin_cut_over(*topic.record, x_link.facts_of(topic), false)}));
+            writes.push_back({topic.name, topic.record->revision,
+                              begin_cut_over(*topic.record, x_link.facts_of(topic), false)});
         }
     }
-    (void)co_await jobs::all_of(std::move(writes));
+    (void)co_await x_link.controls.writer.write_all(std::move(writes));
     co_return {};
 }
 

@@ -8,6 +8,11 @@
 
 namespace millrace::broker::link {
 
+// What keeps a promotion of these topics from completing until somebody acts, with the commands
+// that go on. The order, each look at the source and the check all ask this.
+std::vector<std::string> promotion_obstacles(const LinkContext& link,
+                                             const std::vector<MirrorTopic>& topics);
+
 class Drain {
  public:
     Drain(LinkContext& link, TopicCopy& topics, SettingsCopy& settings, OffsetCopy& offsets)

@@ -15,8 +15,10 @@ std::optional<std::string> DrainWatch::see(const Look& look, Instant begun, Inst
     if (!had_looked) {
         awaited = "the source to stand still";
     } else if (moved != look.source.end()) {
-        awaited = fmt::format("the producers at the source to stop: {} is still being written",
-                              moved->first.to_string());
+        awaited = fmt::format(
+            "the producers at the source to stop: {} is still being written "
+            "(millrace link detach leaves a topic out)",
+            moved->first.to_string());
     } else if (have_groups_moved) {
         awaited = "the consumers at the source to stop: their offsets still change";
     }

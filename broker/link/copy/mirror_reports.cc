@@ -7,6 +7,7 @@
 #include "broker/api/call/links.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "lib/runtime/count_down.h"
 
@@ -93,6 +94,9 @@ void MirrorReports::take_topic(std::int32_t broker_id,
         if (report.leader_epoch < partition.report.leader_epoch) {
             continue;
         }
+        if (partition.source_end >= 0 && report.source_end_offset > partition.source_end) {
+            partition.written_until = now + 60s;
+        }
         if (report.source_end_offset >= 0) {
             partition.source_end = report.source_end_offset;
             partition.source_at = now - std::chrono::milliseconds(report.source_age_ms);
@@ -121,11 +125,13 @@ TopicFacts MirrorReports::facts_of(const std::string& topic,
     if (retention != own.end()) {
         facts.delete_retention_ms = java::parse_int64(retention->second).value_or(0);
     }
+    facts.is_compacted = value_or(own, "cleanup.policy", "").contains("compact");
     facts.partitions.reserve(known.partitions.size());
     for (const auto& [index, state] : known.partitions) {
         facts.highest_epoch = std::max(facts.highest_epoch, state.leader_epoch);
         facts.lowest_epoch = std::min(facts.lowest_epoch, state.leader_epoch);
         PartitionFacts& one = facts.partitions.emplace_back(index);
+        one.has_leader = state.leader >= 0;
         const auto reported = reports.partitions.find(index);
         if (reported == reports.partitions.end()) {
             continue;
@@ -137,6 +143,7 @@ TopicFacts MirrorReports::facts_of(const std::string& topic,
             now - partition.reported_at < kReportAgeMax) {
             one.report = &partition.report;
         }
+        one.is_written = now < partition.written_until;
         one.high_watermark = partition.report.high_watermark;
         if (partition.source_end >= 0) {
             one.source_end = partition.source_end;

@@ -39,6 +39,7 @@ class MirrorReports {
         std::int64_t source_end = -1;
         Instant source_at{};
         Instant complete_at{};
+        Instant written_until{};
     };
     struct Topic {
         kafka::Uuid id;

@@ -6,7 +6,9 @@
 #include "broker/metadata/topic_writes.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
+#include "lib/jobs/in_parallel.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -19,10 +21,10 @@ constexpr events::Kind kMirrorPromoted{"mirror_promoted", "link", LogLevel::info
 
 void emit_changes(const events::Sink& sink, const std::string& topic,
                   const mirror::MirrorRecord& before, const mirror::MirrorRecord& next) {
-    if (next.link != before.link) {
+    if (next.link != before.link || next.source_topic_id != before.source_topic_id ||
+        (before.phase == mirror::Phase::promoted && next.phase == mirror::Phase::rewinding)) {
         sink.emit({kMirrorReversed, events::of_topic(topic),
-                   "becomes a mirror of the link " + next.link, "",
-                   "the source has promoted it from this cluster"});
+                   "becomes a mirror of the link " + next.link, "", "it was attached"});
     }
     for (const auto& [index, stop] : next.stops) {
         if (!before.stops.contains(index)) {
@@ -43,6 +45,13 @@ void emit_changes(const events::Sink& sink, const std::string& topic,
 
 Future<> MirrorWriter::write(Change change) {
     return Future<>([&](const auto& done) { x_writes.start(replace(std::move(change)), done); });
+}
+
+Job<> MirrorWriter::write_all(std::vector<Change> changes) {
+    const Status all = co_await jobs::all_of(
+        to_vector<Future<>>(changes, [this](Change& one) { return write(std::move(one)); }));
+    co_return all || all.error().code != Errc::conflict ? all
+                                                        : fail(Errc::busy, all.error().message);
 }
 
 Job<> MirrorWriter::replace(Change change) {
@@ -70,6 +79,8 @@ Job<> MirrorWriter::replace(Change change) {
         }
         if (change.next) {
             config.emplace(settings::kMirrorSetting, encode(*change.next));
+        } else {
+            config.erase(std::string(settings::kLocalSettings));
         }
         return controller::config_ops({entity, std::move(config), node->stat.version});
     };

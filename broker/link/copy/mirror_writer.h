@@ -26,6 +26,8 @@ class MirrorWriter {
     // Raises the revision, even if nobody awaits the result. This broker then has it in force.
     // Errors: conflict (the record has changed); those of Znodes.
     Future<> write(Change change);
+    // For an order, which the client repeats after the error busy. That takes the place of conflict.
+    Job<> write_all(std::vector<Change> changes);
     bool is_writing(const std::string& topic) const { return x_topics.contains(topic); }
 
  private:

@@ -13,8 +13,7 @@ constexpr std::string_view kDrainChore = "promotion";
 
 }  // namespace
 
-SourceWork::SourceWork(LinkContext& link)
-    : x_link(link), x_acls(make_acl_grants(link)), x_quotas(make_quota_grants(link)) {
+SourceWork::SourceWork(LinkContext& link) : x_link(link) {
     follow_record();
 }
 
@@ -33,13 +32,12 @@ void SourceWork::follow_record() {
     start(kDrainChore, kTopicsInterval, [this] { return watch_drain(); });
     start("settings", kSettingsInterval, [this] { return x_settings.run(); });
     start("groups", kGroupsInterval, [this] { return copy_offsets(); });
-    for (const auto& [kind, is_wanted, grants] :
-         {std::tuple{"acls", x_link.settings.copies_acls, x_acls.get()},
-          std::tuple{"quotas", x_link.settings.copies_quotas, x_quotas.get()}}) {
-        if (is_wanted && !x_link.record.is_closed()) {
-            start(kind, kSettingsInterval, [this, grants] { return copy_grants(x_link, *grants); });
+    for (const GrantCopy& grants : kGrantCopies) {
+        if (x_link.settings.*grants.is_wanted && x_link.copies_grants()) {
+            start(grants.kind, kSettingsInterval, [this, &grants] { return grants.run(x_link); });
         } else {
-            x_chores.erase(kind);
+            x_chores.erase(grants.kind);
+            x_link.differences.erase(grants.kind);
         }
     }
 }
@@ -89,6 +87,12 @@ Job<> SourceWork::count_late_records() {
     x_late_records.clear();
     for (const MirrorTopic& topic : ends ? topics : std::vector<MirrorTopic>()) {
         std::int64_t& late = x_late_records[topic.name];
+        // Its epochs show that the old site has become a mirror of this one since.
+        const auto* theirs = x_link.at_source(topic);
+        if (theirs != nullptr &&
+            theirs->highest_epoch() - mirror::kEpochLead >= topic.record->epoch_floor) {
+            continue;
+        }
         for (auto at = ends->lower_bound({topic.name, kafka::PartitionId(0)});
              at != ends->end() && at->first.topic == topic.name; ++at) {
             const auto cut = topic.record->cut_overs.find(at->first.partition.value());
@@ -110,10 +114,22 @@ std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() 
         return {{"source", x_source_problem}};
     }
     std::vector<kafka::DescribeLinksResponse::Link::Problem> problems;
-    for (const auto& [kind, chore] : x_chores) {
-        if (!chore.problem().empty()) {
-            problems.push_back({std::string(kind), chore.problem()});
+    const auto add = [&](std::string_view kind, const std::string& text) {
+        if (!text.empty()) {
+            problems.push_back({std::string(kind), text});
         }
+    };
+    add("topics", x_topics.refused());
+    add("schemas", x_link.record.is_closed() ? "" : x_topics.schemas_problem());
+    if (x_link.has_fetching_topics()) {
+        add("groups", summary_of(x_offsets.last().conflicts));
+        add("differences", summary_of(x_offsets.last().differences));
+    }
+    for (const auto& [kind, chore] : x_chores) {
+        add(kind, chore.problem());
+    }
+    if (const auto differences = x_link.all_differences(); !differences.empty()) {
+        problems.push_back({"differences", summary_of(differences)});
     }
     return problems;
 }

@@ -41,8 +41,6 @@ class SourceWork {
     TopicCopy x_topics{x_link, x_settings};
     OffsetCopy x_offsets{x_link};
     Drain x_drain{x_link, x_topics, x_settings, x_offsets};
-    std::unique_ptr<GrantKind> x_acls;
-    std::unique_ptr<GrantKind> x_quotas;
     std::string x_source_problem;
     std::map<std::string, std::int64_t> x_late_records;
     std::map<std::string_view, Chore> x_chores;  // by the kind of their problems

@@ -4,7 +4,6 @@
 
 #include <set>
 
-#include "lib/jobs/in_parallel.h"
 #include "lib/kafka/admin/link_admin.h"
 
 namespace millrace::broker::link {
@@ -26,14 +25,26 @@ api::TopicOutcomes reporting_to(std::function<void(Status)> then, kafka::ErrorCo
     };
 }
 
+std::string with_ways_on(const std::string& link, const std::string& topic,
+                         const std::string& why) {
+    return fmt::format(
+        "{0}; to make it a mirror run `millrace link attach {1} --topics {2}`, and to leave it "
+        "out run `millrace link detach {1} --topics {2}`",
+        why, link, topic);
+}
+
 }  // namespace
 
-Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool are_needed) {
+Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool with_partitions) {
     const Result<SourceLinks> links = co_await Future<SourceLinks>([&](const auto& done) {
-        kafka::describe_links(source.cluster(), {.with_partitions = are_needed}, done);
+        kafka::describe_links(source.cluster(), {.with_partitions = with_partitions}, done);
     });
-    co_return links || are_needed ? with_context("cannot read the links of the source", links)
-                                  : SourceLinks();
+    const bool is_hidden =
+        !links && (links.error().code == Errc::unsupported ||
+                   admin::refusal_of(links) == kafka::ErrorCode::cluster_authorization_failed);
+    co_return links || (with_partitions && !is_hidden)
+        ? with_context("cannot read the links of the source", links)
+        : SourceLinks();
 }
 
 Job<> TopicCopy::read_metadata() {
@@ -49,7 +60,8 @@ TopicChoice TopicCopy::choose(const SourceLinks& source_links) const {
         return {};
     }
     return choose_topics(x_link.name, x_link.settings, *x_link.metadata, source_links,
-                         {services.cluster_id, services.metadata, x_link.controls.records});
+                         {services.cluster_id, services.metadata, x_link.controls.records,
+                          x_link.record.detached, services.loop.wall_now().millis});
 }
 
 std::string TopicCopy::missing() const {
@@ -57,9 +69,10 @@ std::string TopicCopy::missing() const {
         return "the topics of the source";
     }
     const TopicChoice choice = choose(x_source_links);
-    if (!choice.created.empty() || !choice.reversed.empty()) {
-        return "the topic " +
-               (choice.created.empty() ? choice.reversed.front().name : choice.created.front());
+    for (const std::string& name : choice.created) {
+        if (x_schemas_problem.empty() || !x_link.settings.implies_topic(name)) {
+            return "the topic " + name;
+        }
     }
     for (const MirrorTopic& topic : x_link.topics()) {
         const auto* theirs = topic.record->fetches() ? x_link.at_source(topic) : nullptr;
@@ -73,7 +86,13 @@ std::string TopicCopy::missing() const {
 }
 
 std::string TopicCopy::refused() const {
-    const std::vector<std::string> refusals = choose(x_source_links).refusals;
+    const TopicChoice choice = choose(x_source_links);
+    std::vector<std::string> refusals;
+    for (const auto& [name, why] : choice.refusals) {
+        if (!x_link.settings.implies_topic(name)) {
+            refusals.push_back(with_ways_on(x_link.name, name, why));
+        }
+    }
     return refusals.empty() ? "" : "a topic that is not copied: " + summary_of(refusals);
 }
 
@@ -106,39 +125,58 @@ Future<> TopicCopy::add_partitions() {
     });
 }
 
-mirror::MirrorRecord TopicCopy::fresh_record(const mirror::SourceMetadata::Topic& theirs) const {
-    // The revisions of an earlier topic of this name are not used again.
-    return {.link = x_link.name,
-            .source_topic_id = theirs.id,
-            .revision = x_link.controls.services.loop.wall_now().millis,
-            .epoch_floor = std::min(theirs.highest_epoch(), kSourceEpochMax) + mirror::kEpochLead};
-}
-
 Job<> TopicCopy::take_topics() {
-    if (choose({}).empty()) {
+    if (const TopicChoice all = choose({}); all.created.empty() && all.refusals.empty()) {
         x_settings_wait = {};
+        x_schemas_problem.clear();
         co_return {};
     }
     x_source_links = CO_TRY(co_await ask_source_links(*x_link.source, x_link.settings.is_reverse));
     TopicChoice choice = choose(x_source_links);
-    x_has_changed |= !choice.created.empty() || !choice.reversed.empty();
-    std::vector<Future<>> reversals;
-    for (const auto& [name, promoted] : choice.reversed) {
-        const mirror::MirrorRecord fresh = fresh_record(x_link.metadata->topics.at(name));
-        const auto before = x_link.controls.records.find(name);
-        reversals.push_back(x_link.controls.writer.write(
-            {name,
-             before == x_link.controls.records.end() ? std::nullopt
-                                                     : std::optional(before->second->revision),
-             reversed(fresh, x_link.controls.reports.facts_of(name, fresh), *promoted)}));
-    }
+    const Status schemas = co_await judge_schemas(choice);
+    x_schemas_problem =
+        schemas ? ""
+                : "the source's schemas are not copied, so an id may mean another schema here: " +
+                      schemas.error().message;
+    x_has_changed |= !choice.created.empty();
     choice.created.resize(std::min(choice.created.size(), kCreatedPerRoundMax));
     const Status created = co_await create_with_settings(choice.created);
-    const Status written = co_await jobs::all_of(std::move(reversals));
-    if (!choice.refusals.empty()) {
-        co_return fail(Errc::conflict, summary_of(choice.refusals));
+    CO_TRY(co_await attach_unasked(std::move(choice.existing)));
+    co_return created;
+}
+
+// A mirror that cannot be filled would hold up a link whose owner has never asked for it.
+Job<> TopicCopy::judge_schemas(TopicChoice& choice) {
+    const std::string name(kafka::kSchemasTopic);
+    const std::string* refusal = find_value(choice.refusals, name);
+    if (!x_link.settings.implies_topic(name) ||
+        (refusal == nullptr && std::ranges::count(choice.created, name) == 0)) {
+        co_return {};
     }
-    co_return written ? created : written;
+    if (const Status read = co_await try_reading(x_link, name); !read) {
+        std::erase(choice.created, name);
+        std::erase_if(choice.existing, [&](const Attachment& topic) { return topic.name == name; });
+        co_return with_context("the link needs Read on _schemas, or --no-schemas", read);
+    }
+    co_return refusal == nullptr ? Status()
+                                 : fail(Errc::conflict, with_ways_on(x_link.name, name, *refusal));
+}
+
+// An empty topic of schemas, and what the source of a reversed link promotes later. Nothing is cut.
+Job<> TopicCopy::attach_unasked(std::vector<Attachment> topics) {
+    const auto returns = [this](const Attachment& topic) {
+        return x_link.settings.is_reverse && topic.is_reversal;
+    };
+    std::erase_if(topics, [&](const Attachment& topic) {
+        return !returns(topic) && topic.name != kafka::kSchemasTopic;
+    });
+    CO_TRY(co_await compare_topics(x_link, topics));
+    std::erase_if(topics, [&](const Attachment& topic) {
+        return !topic.failure.empty() || x_link.record.is_closed() ||
+               (returns(topic) ? topic.needs_cut() : !topic.is_empty());
+    });
+    x_has_changed |= !topics.empty();
+    co_return co_await attach_topics(x_link, topics, false);
 }
 
 // A refusal of a topic's settings is the problem of their own kind of copying.
@@ -195,7 +233,7 @@ Future<> TopicCopy::create(const std::vector<std::string>& names,
                 spec.configs[key] = *value;
             }
         }
-        spec.mirror = encode(fresh_record(*theirs));
+        spec.mirror = encode(fresh_record(x_link, *theirs));
     }
     return Future<>([&](const auto& done) {
         specs.empty() ? done({})

@@ -1,14 +1,15 @@
-// Follows the topics and partitions of the source: it creates them here, or turns the topics of a
-// reversed link into mirrors.
+// Follows the topics and partitions of the source: it creates them here, or attaches those that
+// need no order for that.
 #pragma once
 
+#include "broker/link/copy/attachment.h"
 #include "broker/link/copy/settings_copy.h"
-#include "broker/link/model/topic_choice.h"
 
 namespace millrace::broker::link {
 
-// Gives no links for a source that has none or does not show them, unless they are needed.
-Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool are_needed);
+// Gives no links for a source that has none or does not show them. Other failures count only
+// with_partitions, which a comparison needs.
+Job<SourceLinks> ask_source_links(mirror::SourceClient& source, bool with_partitions);
 
 class TopicCopy {
  public:
@@ -22,6 +23,8 @@ class TopicCopy {
     std::string missing() const;
     // The same for topics that match and cannot be copied.
     std::string refused() const;
+    // Why the source's schemas are not copied, if only the default asks for them.
+    const std::string& schemas_problem() const { return x_schemas_problem; }
     // Whether the last round has made a change, which the next one should check.
     bool has_changed() const { return x_has_changed; }
 
@@ -31,13 +34,15 @@ class TopicCopy {
     Job<> take_topics();
     Job<> create_with_settings(std::vector<std::string> names);
     Future<> create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings);
-    mirror::MirrorRecord fresh_record(const mirror::SourceMetadata::Topic& theirs) const;
+    Job<> judge_schemas(TopicChoice& choice);
+    Job<> attach_unasked(std::vector<Attachment> topics);
     std::int16_t replication_factor(const mirror::SourceMetadata::Topic& theirs) const;
 
     LinkContext& x_link;
     SettingsCopy& x_settings;
     SettingsWait x_settings_wait;
     SourceLinks x_source_links;  // the last that were read
+    std::string x_schemas_problem;
     bool x_has_changed = false;
 };
 

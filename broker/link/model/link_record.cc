@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/collections.h"
 #include "lib/base/json.h"
 
 namespace millrace::broker::link {
@@ -15,6 +16,8 @@ namespace {
 using nlohmann::json;
 
 constexpr std::int64_t kLinksVersion = 1;
+constexpr const char* kTrusted = "ssl.truststore.certificates";
+constexpr const char* kTrustedAs = "ssl.truststore.of.link";
 constexpr std::array<std::string_view, 4> kLinkPhaseNames{"open", "promoting", "promoted",
                                                           "failed_over"};
 
@@ -49,6 +52,9 @@ Result<LinkRecord> link_of(json& stored) {
     }
     LinkRecord link{.upstream = TRY(strings_of(stored["upstream"]))};
     link.is_paused = stored["is_paused"] == true;
+    if (stored.contains("detached")) {
+        link.detached = to_set<std::string>(TRY(strings_of(stored["detached"])));
+    }
     const auto* const phase =
         std::ranges::find(kLinkPhaseNames, stored["phase"].get<std::string>());
     if (link.upstream.empty() || phase == kLinkPhaseNames.end()) {
@@ -66,15 +72,21 @@ Result<LinkRecord> link_of(json& stored) {
 
 }  // namespace
 
+// A large trust store is stored once. Further links name the first one that has it.
 Bytes encode(const LinkRecords& links) {
     json all = json::object();
+    std::map<std::string_view, std::string> holders;
     for (const auto& [name, link] : links) {
         json& stored = all[name];
         stored["settings"] = json::object();
         for (const auto& [key, value] : link.settings) {
-            stored["settings"][key] = value;
+            const bool is_repeated =
+                key == kTrusted && value.size() > INT16_MAX && !holders.emplace(value, name).second;
+            stored["settings"][is_repeated ? kTrustedAs : key] =
+                is_repeated ? holders[value] : value;
         }
         stored["upstream"] = link.upstream;
+        stored["detached"] = link.detached;
         stored["is_paused"] = link.is_paused;
         stored["phase"] = kLinkPhaseNames.at(std::to_underlying(link.phase));
     }
@@ -89,7 +101,12 @@ Result<LinkRecords> decode_links(BytesView bytes) {
     LinkRecords links;
     for (const auto& [name, stored] : all.items()) {
         TRY(check_link_name(name));
-        links[name] = TRY(link_of(stored));
+        SettingMap& settings = (links[name] = TRY(link_of(stored))).settings;
+        const LinkRecord* holder = find_value(links, value_or(settings, kTrustedAs, ""));
+        if (holder != nullptr && holder->settings.contains(kTrusted)) {
+            settings[kTrusted] = holder->settings.at(kTrusted);
+            settings.erase(kTrustedAs);
+        }
     }
     return links;
 }
@@ -99,8 +116,7 @@ Bytes encode(const Made& made) {
 }
 
 Result<Made> decode_made(BytesView bytes) {
-    const std::vector<std::string> keys = TRY(strings_of(TRY(content_of(bytes, "made"))));
-    return Made(keys.begin(), keys.end());
+    return to_set<std::string>(TRY(strings_of(TRY(content_of(bytes, "made")))));
 }
 
 }  // namespace millrace::broker::link

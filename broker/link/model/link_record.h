@@ -25,6 +25,8 @@ struct LinkRecord {
     std::vector<std::string> upstream;
     bool is_paused = false;
     LinkPhase phase = LinkPhase::open;
+    // The topics that have left the link while it was open. Only an order brings them back.
+    std::set<std::string> detached = {};
 
     const std::string& source_id() const { return upstream.front(); }
     bool is_closed() const { return phase >= LinkPhase::promoted; }
@@ -37,7 +39,7 @@ Bytes encode(const LinkRecords& links);
 // Errors: malformed; unsupported for a version of a later release.
 Result<LinkRecords> decode_links(BytesView json);
 
-// The keys of the ACLs or quotas that a link has made, and may therefore change and delete.
+// The keys of the ACLs or quotas that both clusters last had, which the link may change and delete.
 using Made = std::set<std::string>;
 
 Bytes encode(const Made& made);

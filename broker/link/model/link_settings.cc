@@ -30,6 +30,9 @@ constexpr auto kKnownSettings =
                                      names::kReplicationFactor,
                                      names::kFollowLogStart,
                                      names::kReverse,
+                                     names::kExcludedTopics,
+                                     names::kSchemas,
+                                     names::kSkipLost,
                                      names::kQuietTime,
                                      kRequestTimeout,
                                      "client.id",
@@ -89,7 +92,7 @@ Status check_names(const SettingMap& settings) {
         if (std::ranges::count(kKnownSettings, name) == 0) {
             return bad_setting(name, "a link has no such setting");
         }
-        if (value.size() > kSettingBytesMax && !is_secret(name)) {
+        if (value.size() > kSettingBytesMax && !is_secret(name) && !name.contains("certificate")) {
             return bad_setting(name, fmt::format("is longer than {} bytes", kSettingBytesMax));
         }
     }
@@ -131,8 +134,18 @@ Status check_keytab(const sasl::JaasEntry& entry, const std::string& directory) 
 }  // namespace
 
 bool LinkSettings::takes_topic(std::string_view name) const {
-    return !kafka::is_internal_topic(name) && topics.matches(name).value_or(false) &&
-           kafka::check_topic_name(name);
+    // Each site's registry has such a topic of its own.
+    if (kafka::is_internal_topic(name) || name.starts_with("__millrace-registry-") ||
+        !kafka::check_topic_name(name) || kafka::is_left_out_by_default(name, topics_text) ||
+        (excluded_topics && excluded_topics->matches(name).value_or(false))) {
+        return false;
+    }
+    return name == kafka::kSchemasTopic ? copies_schemas : topics.matches(name).value_or(false);
+}
+
+bool LinkSettings::implies_topic(std::string_view name) const {
+    return name == kafka::kSchemasTopic && takes_topic(name) &&
+           !topics.matches(name).value_or(false);
 }
 
 bool LinkSettings::takes_group(std::string_view id) const {
@@ -152,9 +165,19 @@ Result<LinkSettings> read_link_settings(const SettingMap& settings) {
     if (!text_of(settings, names::kGroups).empty()) {
         link.groups = TRY(pattern(names::kGroups));
     }
+    link.topics_text = text_of(settings, names::kTopics);
+    if (!text_of(settings, names::kExcludedTopics).empty()) {
+        link.excluded_topics = TRY(pattern(names::kExcludedTopics));
+    }
+    link.copies_schemas = TRY(flag_of(settings, names::kSchemas, true));
     link.copies_acls = TRY(flag_of(settings, names::kAcls, false));
     link.copies_quotas = TRY(flag_of(settings, names::kQuotas, false));
     link.follows_log_start = TRY(flag_of(settings, names::kFollowLogStart, true));
+    link.skips_lost = TRY(flag_of(settings, names::kSkipLost, false));
+    if (link.skips_lost && !link.follows_log_start) {
+        return bad_setting(names::kSkipLost,
+                           "it would drop the records that --keep-log-start keeps");
+    }
     link.is_reverse = TRY(flag_of(settings, names::kReverse, false));
     link.bytes_per_second = TRY(number_in(settings, names::kRate, 0, 0, INT64_MAX / 1024));
     link.connections = static_cast<std::int32_t>(

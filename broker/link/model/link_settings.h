@@ -17,10 +17,14 @@ using SettingMap = std::map<std::string, std::string, std::less<>>;
 struct LinkSettings {
     std::vector<runtime::Endpoint> source;
     kafka::JavaPattern topics;
+    std::string topics_text = {};
+    std::optional<kafka::JavaPattern> excluded_topics = std::nullopt;
     std::optional<kafka::JavaPattern> groups = std::nullopt;
     bool copies_acls = false;
     bool copies_quotas = false;
     bool follows_log_start = true;
+    bool copies_schemas = true;
+    bool skips_lost = false;
     bool is_reverse = false;
     std::int64_t bytes_per_second = 0;  // 0 is no limit
     std::int32_t connections = 4;
@@ -29,6 +33,8 @@ struct LinkSettings {
     Duration request_timeout = 30s;
 
     bool takes_topic(std::string_view name) const;
+    // Whether it takes this topic although the pattern does not match it.
+    bool implies_topic(std::string_view name) const;
     bool takes_group(std::string_view id) const;
 };
 

@@ -1,10 +1,12 @@
 #include "broker/link/model/topic_choice.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <span>
 
-#include "lib/kafka/features.h"
+#include "lib/base/collections.h"
 #include "lib/kafka/link_terms.h"
 
 namespace millrace::broker::link {
@@ -31,7 +33,68 @@ std::map<std::string_view, Origin> copied_from(const std::string& cluster_id,
     return origins;
 }
 
+// The side that has cut over last has the higher epochs.
+Attachment attachment_of(const std::string& name, const mirror::SourceMetadata::Topic& theirs,
+                         const SourceLink::Topic* promoted, const Destination& here) {
+    const controller::CachedTopic& own = *here.metadata.topic(name);
+    Attachment topic{name, own.id, theirs.id, value_or(here.records, name, nullptr)};
+    topic.is_reversal = promoted != nullptr && promoted->source_topic_id == own.id &&
+                        promoted->topic_id == theirs.id;
+    const std::int32_t source_epoch = theirs.highest_epoch();
+    for (const auto& [index, partition] : own.partitions) {
+        topic.partitions[index] = {};
+        topic.is_reversal &= partition.leader_epoch < source_epoch;
+    }
+    if (topic.is_reversal) {
+        for (const auto& one : promoted->partitions) {
+            topic.cut_overs[one.index] = {one.cut_over_offset, std::max(one.cut_over_epoch, -1)};
+        }
+        const std::int64_t age = promoted->cut_over_age_ms;
+        topic.complete_at = age < 0 ? -1 : here.now_millis - age;
+    } else if (topic.before != nullptr && topic.before->source_topic_id == theirs.id) {
+        topic.cut_overs = topic.before->cut_overs;
+        topic.complete_at = topic.before->behind_since;
+    }
+    return topic;
+}
+
+void choose_topic(const std::string& link, const std::string& name,
+                  const mirror::SourceMetadata::Topic& theirs, const Origin& origin,
+                  const Destination& here, TopicChoice& choice) {
+    const controller::CachedTopic* own = here.metadata.topic(name);
+    const auto record = value_or(here.records, name, nullptr);
+    if (origin.topic != nullptr && !has_ended(origin.topic->state)) {
+        choice.refusals[name] = fmt::format(
+            "the topic {} would be copied in a circle: at the source it is a mirror of this "
+            "cluster, by the link {:.64}; promote it there first",
+            name, origin.link->name);
+    } else if (own == nullptr) {
+        choice.created.push_back(name);
+    } else if (record != nullptr && record->link != link &&
+               record->phase != mirror::Phase::promoted) {
+        choice.refusals[name] = fmt::format(
+            "the topic {} exists here already, as a mirror of the link {}; detach it there first",
+            name, record->link);
+    } else if (own->partitions.size() > theirs.partitions.size()) {
+        choice.refusals[name] = fmt::format(
+            "the topic {} has {} partitions here and {} at the source; add partitions there", name,
+            own->partitions.size(), theirs.partitions.size());
+    } else {
+        choice.refusals[name] = fmt::format("the topic {} exists here already", name);
+        choice.existing.push_back(attachment_of(name, theirs, origin.topic, here));
+    }
+}
+
 }  // namespace
+
+bool Attachment::is_empty() const {
+    return std::ranges::all_of(partitions, [](const auto& one) { return one.second.own_end == 0; });
+}
+
+bool Attachment::needs_cut() const {
+    return std::ranges::any_of(
+        partitions, [](const auto& one) { return one.second.common_end < one.second.own_end; });
+}
 
 TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
                           const mirror::SourceMetadata& source, const SourceLinks& source_links,
@@ -39,48 +102,55 @@ TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
     const auto origins = copied_from(here.cluster_id, source_links);
     TopicChoice choice;
     for (const auto& [name, topic] : source.topics) {
-        const controller::CachedTopic* own = here.metadata.topic(name);
-        const auto known = own == nullptr ? here.records.end() : here.records.find(name);
-        const mirror::MirrorRecord* record =
-            known == here.records.end() ? nullptr : &*known->second;
-        if ((record != nullptr && record->link == link) || topic.is_internal ||
-            topic.partitions.empty() || !settings.takes_topic(name)) {
-            continue;
-        }
-        const Origin origin = origins.contains(name) ? origins.at(name) : Origin();
-        if (origin.topic != nullptr && !has_ended(origin.topic->state)) {
-            choice.refusals.push_back(fmt::format(
-                "the topic {} would be copied in a circle: at the source it is a mirror of this "
-                "cluster, by the link {:.64}; promote it there first",
-                name, origin.link->name));
-        } else if (own == nullptr) {
-            choice.created.push_back(name);
-        } else if (record != nullptr && record->phase != mirror::Phase::promoted) {
-            choice.refusals.push_back(
-                fmt::format("the topic {} exists here already, as a mirror of the link {}", name,
-                            record->link));
-        } else if (origin.topic == nullptr || origin.topic->source_topic_id != own->id ||
-                   origin.topic->topic_id != topic.id) {
-            choice.refusals.push_back(fmt::format(
-                "the topic {} exists here already{}; delete it here, or leave it out of the pattern",
-                name,
-                settings.is_reverse ? ", and no link of the source has promoted it from here"
-                                    : ""));
-        } else if (!settings.is_reverse) {
-            choice.refusals.push_back(
-                fmt::format("the topic {} exists here already, and the source has promoted it from "
-                            "here; give --reverse to make it a mirror of the source",
-                            name));
-        } else if (own->partitions.size() > topic.partitions.size()) {
-            choice.refusals.push_back(
-                fmt::format("the topic {} has {} partitions here and {} at the source; add "
-                            "partitions there",
-                            name, own->partitions.size(), topic.partitions.size()));
-        } else {
-            choice.reversed.push_back({name, origin.topic});
+        const auto record =
+            here.metadata.topic(name) == nullptr ? nullptr : value_or(here.records, name, nullptr);
+        const Origin origin = value_or(origins, name, {});
+        // Another link between the two clusters may bring the schemas already.
+        const bool is_shared = origin.topic != nullptr
+                                   ? !has_ended(origin.topic->state)
+                                   : record != nullptr && record->source_topic_id == topic.id;
+        const bool is_settled = (record != nullptr && record->link == link) ||
+                                here.detached.contains(name) ||
+                                (is_shared && settings.implies_topic(name));
+        if ((!is_settled || here.recalled.contains(name)) && !topic.is_internal &&
+            !topic.partitions.empty() && settings.takes_topic(name)) {
+            choose_topic(link, name, topic, origin, here, choice);
         }
     }
     return choice;
+}
+
+std::string describe_tails(const std::vector<Attachment>& topics) {
+    std::int64_t count = 0;
+    std::vector<std::string> tails;
+    for (const Attachment& topic : topics) {
+        for (const auto& [index, found] : topic.partitions) {
+            if (found.common_end < found.own_end) {
+                count += std::min(found.tail, INT64_MAX - count);
+                tails.push_back(fmt::format("{}-{} ({} from offset {})", topic.name, index,
+                                            found.tail, found.common_end));
+            }
+        }
+    }
+    return tails.empty() ? ""
+                         : fmt::format(
+                               "{} offsets that the source does not have: {}; a compacted "
+                               "partition may be set aside as a whole and copied again",
+                               count, summary_of(tails));
+}
+
+Result<std::set<std::string>> names_matching(std::set<std::string> names,
+                                             const std::string& pattern, const std::string& link) {
+    if (names.contains(pattern)) {
+        return std::set{pattern};
+    }
+    const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
+    std::erase_if(names, [&](const auto& name) { return !filter.matches(name).value_or(false); });
+    if (names.empty()) {
+        return fail(Errc::invalid_argument,
+                    fmt::format("no topic of the link {} matches {:.300}", link, pattern));
+    }
+    return names;
 }
 
 bool has_ended(std::string_view state) {
@@ -92,11 +162,11 @@ bool leads_back(const kafka::DescribeLinksResponse::Link& link, const std::strin
 }
 
 std::string summary_of(const std::vector<std::string>& sentences) {
-    kafka::Dependents::List list;
-    for (const std::string& sentence : sentences) {
-        list.add(sentence);
-    }
-    return list.to_string();
+    // A sentence may end with a command, so it is cut only if it is absurdly long.
+    const std::size_t shown = std::min<std::size_t>(sentences.size(), 8);
+    return fmt::format(
+        "{:.2000}{}", fmt::join(std::span(sentences).first(shown), "; "),
+        shown < sentences.size() ? fmt::format("; and {} more", sentences.size() - shown) : "");
 }
 
 }  // namespace millrace::broker::link

@@ -70,11 +70,15 @@ std::string awaited_in_phase(const std::string& name, const mirror::MirrorRecord
     if (record.phase == Phase::promoted) {
         return fmt::format("broker {} to accept writes", around.broker_behind.value_or(-1));
     }
-    const auto open = std::ranges::find_if(facts.partitions, [](const PartitionFacts& partition) {
-        return partition.report == nullptr || !partition.report->is_done;
+    const auto open = std::ranges::find_if(facts.partitions, [&](const PartitionFacts& partition) {
+        return !partition.is_done() && !record.released.contains(partition.index);
     });
     if (open == facts.partitions.end()) {
         return around.awaited_by_groups.empty() ? "the controller" : around.awaited_by_groups;
+    }
+    if (!open->has_leader) {
+        return fmt::format("a leader of {}-{}; {} of the topic's {} partitions take writes", name,
+                           open->index, record.released.size(), facts.partitions.size());
     }
     const bool has_problem = open->report != nullptr && !open->report->problem.empty();
     return fmt::format("the leader of {}-{} to {}{}{}", name, open->index,
@@ -113,23 +117,27 @@ std::string describe_stop(const std::string& link, const std::string& topic,
         link, topic);
     const std::string anew =
         fmt::format("To delete the topic here and copy it again, run `{} --copy-anew`.", resume);
+    const std::string attach = fmt::format(
+        "To see how much of it differs, and keep the rest, run `millrace link attach {} --topics {}`.",
+        link, topic);
+    const std::string whole = "A compacted partition may be set aside as a whole. " + keep;
     switch (stop.cause) {
         case StopCause::diverged:
             return fmt::format(
                 "The source has diverged: it no longer has the offsets {} to {} as they were copied, "
                 "as after an unclean election. To set them aside and go on, run `{} "
                 "--set-aside-tail`. {}",
-                stop.first, stop.end - 1, resume, keep);
+                stop.first, stop.end - 1, resume, whole);
         case StopCause::records_differ:
             return fmt::format(
                 "The source has diverged: its batch at offset {} is not the one that was copied, as "
-                "after a restore. {} {}",
-                stop.first, anew, keep);
+                "after a restore. {} {} {}",
+                stop.first, anew, attach, keep);
         case StopCause::epoch_went_back:
             return fmt::format(
                 "The source's leader epoch went back from {} to {}, as after a restore. To set the "
                 "records of the later epochs aside and go on, run `{} --set-aside-tail`. {}",
-                stop.end, stop.first, resume, keep);
+                stop.end, stop.first, resume, whole);
         case StopCause::range_lost:
             return fmt::format(
                 "The source has deleted the offsets {} to {} before they were copied, so they are "
@@ -146,12 +154,12 @@ std::string describe_stop(const std::string& link, const std::string& topic,
         case StopCause::topic_replaced:
             return fmt::format(
                 "The topic was deleted and created again at the source: it has another topic id. "
-                "{} {}",
-                anew, keep);
+                "{} {} {}",
+                anew, attach, keep);
         case StopCause::other_cluster:
             return fmt::format(
-                "Another cluster answers at the source's address. To correct the address, run "
-                "millrace link update. {}",
+                "Another cluster answers at the source's address. To correct the address, or to follow "
+                "a source that was restored, run millrace link update. {}",
                 keep);
         case StopCause::own_records:
             return fmt::format(
@@ -180,6 +188,13 @@ LinkStatus::Topic topic_status(const std::string& name, const mirror::MirrorReco
                              .aborted_count = record.aborted_count};
     if (record.phase == Phase::promoted && record.promoted_at >= 0) {
         status.cut_over_age_ms = std::max<std::int64_t>(facts.now_millis - record.promoted_at, 0);
+    }
+    for (const auto& [cause, word] : {std::pair(StopCause::topic_deleted, "deleted"),
+                                      std::pair(StopCause::topic_replaced, "replaced")}) {
+        const auto has_it = [&](const auto& one) { return one.stop(record).cause == cause; };
+        if (!facts.partitions.empty() && std::ranges::all_of(facts.partitions, has_it)) {
+            status.source_change = word;
+        }
     }
     bool has_stop = false;
     for (const PartitionFacts& partition : facts.partitions) {

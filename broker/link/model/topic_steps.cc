@@ -1,7 +1,12 @@
 #include "broker/link/model/topic_steps.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
+
+#include "broker/log/format/producer_state.h"
+
+#include "lib/base/collections.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -33,7 +38,8 @@ void keep_floor(MirrorRecord& record, const TopicFacts& facts) {
     }
 }
 
-// A new leader knows only when it last appended, so the record tells it of a long lag.
+// The record tells a new leader how old the copy is. For a compacted topic that is right to a
+// quarter of delete.retention.ms, unless this would need a write every moment.
 void note_lag(MirrorRecord& record, const TopicFacts& facts) {
     std::int64_t lag_ms = 0;
     for (const PartitionFacts& partition : facts.partitions) {
@@ -42,13 +48,18 @@ void note_lag(MirrorRecord& record, const TopicFacts& facts) {
         }
         lag_ms = std::max(lag_ms, partition.report->lag_ms);
     }
-    if (lag_ms < kCaughtUpMs && facts.is_done()) {
+    const bool has_caught_up = lag_ms < kCaughtUpMs && facts.is_done();
+    if (has_caught_up) {
+        record.accepts_gaps = record.skips_lost = false;
+    }
+    const std::int64_t since = std::max<std::int64_t>(facts.now_millis - lag_ms, 0);
+    const std::int64_t quarter = facts.delete_retention_ms / 4;
+    const std::int64_t step = quarter > kCaughtUpMs ? quarter : kBehindMsMin * 10;
+    if (has_caught_up && !facts.is_compacted) {
         record.behind_since = -1;
-        record.accepts_gaps = false;
-    } else if (const std::int64_t since = facts.now_millis - lag_ms;
-               lag_ms > std::max(facts.delete_retention_ms / 4, kBehindMsMin) &&
-               (record.behind_since < 0 || since - record.behind_since > kBehindMsMin * 10)) {
-        record.behind_since = std::max<std::int64_t>(since, 0);
+    } else if ((facts.is_compacted || lag_ms > std::max(quarter, kBehindMsMin)) &&
+               (record.behind_since < 0 || since - record.behind_since > step)) {
+        record.behind_since = since;
     }
 }
 
@@ -66,16 +77,29 @@ void note_partitions(MirrorRecord& record, const TopicFacts& facts) {
         facts.is_done() && std::ranges::count(facts.partitions, 0, &PartitionFacts::source_end) > 0;
 }
 
+auto done_partitions(const TopicFacts& facts) {
+    return facts.partitions | std::views::filter(&PartitionFacts::is_done);
+}
+
+// A partition without a leader, or with a problem, follows in a later pass through the phases.
+bool cut_over_goes_on(const MirrorRecord& record, const TopicFacts& facts) {
+    const auto is_awaited = [&](const PartitionFacts& one) {
+        return !one.is_done() && one.has_leader && !record.released.contains(one.index) &&
+               (one.report == nullptr || one.report->problem.empty());
+    };
+    return !done_partitions(facts).empty() && std::ranges::none_of(facts.partitions, is_awaited);
+}
+
 void note_cut_overs(MirrorRecord& record, const TopicFacts& facts) {
-    std::size_t listed = 0;
-    for (const PartitionFacts& partition : facts.partitions) {
+    for (const PartitionFacts& partition : done_partitions(facts)) {
         mirror::CutOver& cut = record.cut_overs[partition.index];
         cut.offset = partition.report->copied_end;
         cut.epoch = partition.report->copied_epoch;
         for (const kafka::AbortedByLink& open : partition.report->open_transactions) {
-            ++record.aborted_count;
-            if (listed++ < MirrorRecord::kListedAbortsMax) {
-                cut.aborted.push_back({open.producer_id, open.first_offset});
+            const mirror::OpenTransaction aborted{open.producer_id, open.first_offset};
+            if (std::ranges::count(cut.aborted, aborted) == 0 &&
+                std::cmp_less(record.aborted_count++, MirrorRecord::kListedAbortsMax)) {
+                cut.aborted.push_back(aborted);
             }
         }
     }
@@ -123,6 +147,7 @@ bool apply_remedy(MirrorRecord& record, std::int32_t index, const mirror::Stop& 
         record.unconfirmed_cuts.insert(index);
     } else if (remedy == skip_lost && stop.cause == StopCause::range_lost) {
         record.rewinds[index] = {.offset = stop.end, .restarts = true};
+        record.skips_lost = true;
     } else if (remedy == accept_gaps && stop.cause == StopCause::tombstones_lost) {
         record.accepts_gaps = true;
     } else if (remedy != none || !repeat_cut(record, index, stop)) {
@@ -159,9 +184,17 @@ mirror::Stop PartitionFacts::stop(const MirrorRecord& record) const {
 }
 
 bool TopicFacts::is_done() const {
-    return !partitions.empty() && std::ranges::all_of(partitions, [](const PartitionFacts& one) {
-        return one.report != nullptr && one.report->is_done;
-    });
+    return !partitions.empty() && std::ranges::all_of(partitions, &PartitionFacts::is_done);
+}
+
+std::optional<std::pair<std::int32_t, mirror::Stop>> TopicFacts::first_stop(
+    const MirrorRecord& record) const {
+    for (const PartitionFacts& partition : partitions) {
+        if (record.fetches() && partition.stop(record).cause != StopCause::none) {
+            return std::pair(partition.index, partition.stop(record));
+        }
+    }
+    return std::nullopt;
 }
 
 NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
@@ -178,7 +211,7 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
         // In the new epoch, consumers validate their positions against the changed logs.
         next.is_rewound = true;
         next.epoch_floor = std::max(record.epoch_floor, facts.highest_epoch) + 1;
-    } else if (record.phase == Phase::stopping && facts.is_done()) {
+    } else if (record.phase == Phase::stopping && cut_over_goes_on(record, facts)) {
         next.phase = Phase::sealing;
         note_cut_overs(next, facts);
     }
@@ -188,11 +221,18 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
 std::optional<std::map<std::int32_t, std::int64_t>> group_limits(const MirrorRecord& record,
                                                                  const TopicFacts& facts) {
     const bool is_rewound = record.phase == Phase::rewinding && record.is_rewound;
-    if ((!is_rewound && record.phase != Phase::sealing) || !facts.is_done()) {
+    std::map<std::int32_t, std::int64_t> limits;
+    if (record.phase == Phase::promoted && record.owes_limits) {
+        for (const auto& [index, cut] : record.cut_overs) {
+            limits.emplace(index, cut.offset);
+        }
+        return limits;
+    }
+    if (is_rewound ? !facts.is_done()
+                   : record.phase != Phase::sealing || !cut_over_goes_on(record, facts)) {
         return std::nullopt;
     }
-    std::map<std::int32_t, std::int64_t> limits;
-    for (const PartitionFacts& partition : facts.partitions) {
+    for (const PartitionFacts& partition : done_partitions(facts)) {
         if (!is_rewound || record.rewinds.contains(partition.index)) {
             limits.emplace(partition.index, partition.report->copied_end);
         }
@@ -208,13 +248,22 @@ MirrorRecord after_group_limits(MirrorRecord record, const TopicFacts& facts) {
         record.is_rewound = false;
         return record;
     }
+    if (record.phase == Phase::promoted) {
+        record.owes_limits = false;
+        return record;
+    }
+    record.promoted_at = record.released.empty() ? facts.now_millis : record.promoted_at;
     // An unclean election may have shortened a log since its end was recorded.
-    for (const PartitionFacts& partition : facts.partitions) {
+    for (const PartitionFacts& partition : done_partitions(facts)) {
+        record.released.insert(partition.index);
         record.cut_overs[partition.index].offset = partition.report->copied_end;
         record.cut_overs[partition.index].epoch = partition.report->copied_epoch;
     }
-    record.phase = Phase::promoted;
-    record.promoted_at = facts.now_millis;
+    record.phase = Phase::stopping;
+    if (record.released.size() == facts.partitions.size()) {
+        record.phase = Phase::promoted;
+        record.released.clear();
+    }
     return record;
 }
 
@@ -235,9 +284,9 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
     // After an earlier cut-over, the old floor still divides the copied records from the own ones.
     note_partitions(record, facts);
     if (!record.has_own_records()) {
-        record.epoch_floor =
+        record.epoch_floor = log::next_cut_over_epoch(
             std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) +
-            kEpochLead;
+            kEpochLead);
     }
     record.stops.clear();
     record.unconfirmed_cuts.clear();
@@ -277,26 +326,28 @@ NextRecord resume(MirrorRecord record, const TopicFacts& facts, kafka::LinkRemed
     return is_changed ? NextRecord(std::move(record)) : std::nullopt;
 }
 
-// Both clusters may have used the epochs after the recorded one, each for other records. A
-// partition that the other cluster never copied keeps nothing.
-MirrorRecord reversed(MirrorRecord fresh, const TopicFacts& facts,
-                      const kafka::DescribeLinksResponse::Link::Topic& promoted) {
+MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachment& topic,
+                      bool sets_aside) {
     fresh.phase = Phase::rewinding;
-    // The time of the last append here may be that of a tail, which says nothing about the source.
-    if (promoted.cut_over_age_ms >= 0) {
-        fresh.behind_since = std::max<std::int64_t>(facts.now_millis - promoted.cut_over_age_ms, 0);
-    }
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
+    // The time of the last append here may be that of a tail, which says nothing about the source.
+    std::int64_t common_time = facts.now_millis;
     for (const PartitionFacts& partition : facts.partitions) {
-        fresh.rewinds[partition.index] = {};
-    }
-    for (const auto& partition : promoted.partitions) {
-        if (partition.cut_over_offset >= 0 && partition.cut_over_offset < INT64_MAX &&
-            fresh.rewinds.contains(partition.index)) {
-            fresh.rewinds[partition.index] = {partition.cut_over_offset,
-                                              std::max(partition.cut_over_epoch, -1)};
+        const Comparison found = value_or(topic.partitions, partition.index, {});
+        common_time = std::min(common_time, found.common_time.value_or(common_time));
+        // Behind its cut-over the source has higher epochs, by which every replica finds the cut.
+        const mirror::CutOver* cut = find_value(topic.cut_overs, partition.index);
+        const bool is_at_cut =
+            topic.is_reversal && cut != nullptr && cut->offset == found.common_end;
+        if (!is_at_cut) {
+            fresh.unconfirmed_cuts.insert(partition.index);
         }
+        fresh.rewinds[partition.index] =
+            sets_aside ? mirror::Rewind{found.common_end, is_at_cut ? cut->epoch : -1}
+                       : mirror::Rewind{INT64_MAX - 1};
     }
+    fresh.behind_since =
+        topic.complete_at >= 0 ? topic.complete_at : std::max<std::int64_t>(common_time, 0);
     return fresh;
 }
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/link/partition/mirror_record.h"
+#include "broker/link/model/topic_choice.h"
 #include "lib/kafka/link_terms.h"
 #include "lib/kafka/links.h"
 
@@ -24,7 +24,10 @@ struct PartitionFacts {
     std::int64_t source_end = -1;
     std::int64_t source_age_ms = -1;
     std::int64_t lag_ms = -1;
+    bool is_written = false;  // the source's end has risen in the last minute
+    bool has_leader = true;
 
+    bool is_done() const { return report != nullptr && report->is_done; }
     // The stored stop, or else the reported one.
     mirror::Stop stop(const mirror::MirrorRecord& record) const;
 };
@@ -36,9 +39,12 @@ struct TopicFacts {
     std::optional<std::int32_t> source_epoch = std::nullopt;  // the highest of the source's
     std::int64_t now_millis = 0;
     std::int64_t delete_retention_ms = 0;
+    bool is_compacted = false;
 
     // Whether every leader has done its part of the phase.
     bool is_done() const;
+    std::optional<std::pair<std::int32_t, mirror::Stop>> first_stop(
+        const mirror::MirrorRecord& record) const;
 };
 
 // Larger epochs of a source come from damage, and are not followed.
@@ -58,8 +64,9 @@ NextRecord begin_cut_over(mirror::MirrorRecord record, const TopicFacts& facts, 
 // Also calls off a promotion that still waits, and a change of a log that fails. A remedy leaves the
 // stops to which it does not apply.
 NextRecord resume(mirror::MirrorRecord record, const TopicFacts& facts, kafka::LinkRemedy remedy);
-// The record that turns an ordinary topic into a mirror of the cluster that once copied it.
-mirror::MirrorRecord reversed(mirror::MirrorRecord fresh, const TopicFacts& facts,
-                              const kafka::DescribeLinksResponse::Link::Topic& promoted);
+// The record that turns a topic into a mirror. Without sets_aside no log is cut, so that records
+// which were written after the comparison stop their partition.
+mirror::MirrorRecord attached(mirror::MirrorRecord fresh, const TopicFacts& facts,
+                              const Attachment& topic, bool sets_aside);
 
 }  // namespace millrace::broker::link

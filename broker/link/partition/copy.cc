@@ -88,8 +88,7 @@ Copy::Position Copy::position(const OwnLog& log) const {
             x_omits_epoch ? -1 : log.epochs.latest()};
 }
 
-std::optional<Stop> Copy::compare_last(const log::BatchHeader& theirs) const {
-    const log::BatchHeader& ours = *x_last;
+std::optional<Stop> difference(const log::BatchHeader& ours, const log::BatchHeader& theirs) {
     if (theirs.base_offset > ours.last_offset() || theirs.magic < 2 || ours.magic < 2) {
         const bool are_same_old_messages = theirs.magic < 2 && theirs.magic == ours.magic &&
                                            !theirs.compressed() && !ours.compressed() &&
@@ -157,7 +156,7 @@ Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const R
         const bool is_first = append.records.empty();
         at += header->size;
         if (is_first && verifies(log) && header->last_offset() >= log.end - 1) {
-            if (const auto stop = compare_last(*header)) {
+            if (const auto stop = difference(*x_last, *header)) {
                 return *stop;
             }
             x_is_verified = true;

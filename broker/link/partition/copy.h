@@ -19,14 +19,19 @@ struct OwnLog {
     std::int64_t end = 0;
     const log::LeaderEpochs& epochs;
     bool has_begun = false;  // the link has seen the source's partition
+    bool skips_lost = false;
 
     bool is_empty() const { return start == end; }
-    // What the source has deleted by now was not there for the link to copy.
-    bool is_new() const { return end == 0 && !has_begun; }
+    // What the source has deleted by now was not there for the link to copy, or has been given up.
+    bool is_new() const { return (end == 0 && !has_begun) || (is_empty() && skips_lost); }
 };
 
 // Whether the log of this partition ends with records that an order has cut before.
 bool is_cut_undone(const MirrorRecord& record, std::int32_t partition, const OwnLog& log);
+
+// Compares a batch with the first one that the source gives for its last offset. What compaction
+// may have changed or removed is no difference.
+std::optional<Stop> difference(const log::BatchHeader& ours, const log::BatchHeader& theirs);
 
 class Copy {
  public:
@@ -78,7 +83,6 @@ class Copy {
 
  private:
     bool verifies(const OwnLog& log) const;
-    std::optional<Stop> compare_last(const log::BatchHeader& theirs) const;
     // Returns nothing if the batch may follow `next_offset` and `epoch`.
     std::optional<Step> judge(const log::BatchHeader& header, const Position& next,
                               const Response& answer, const Rules& rules);

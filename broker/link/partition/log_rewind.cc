@@ -126,7 +126,8 @@ void LogRewind::advance() {
         x_saved_end = x_new_end = log.log_start_offset();
         x_directory.clear();
     }
-    if (x_new_end > log.log_start_offset() && may_be_uploaded(log, x_new_end)) {
+    if (x_new_end > log.log_start_offset() ? may_be_uploaded(log, x_new_end)
+                                           : log.log_start_offset() < log.local_start_offset()) {
         finish(
             fail(Errc::unsupported,
                  fmt::format("offset {} may be only in the bucket; set remote.storage.enable="
@@ -176,7 +177,7 @@ void LogRewind::cut(log::PartitionLog& log) {
                 {kMirrorTruncated, events::of_partition(x_id), "the mirror is truncated",
                  fmt::format("from offset {} to {}; the records are in {}", end, x_new_end,
                              x_directory),
-                 "it differs from the source, and the link was reversed or resumed with --set-aside-tail"});
+                 "it differs from the source, and it was attached or resumed with --set-aside-tail"});
         }
         if (replica::Partition* partition = led();
             done && partition != nullptr && partition->log().first_reopened_offset()) {

@@ -21,7 +21,7 @@ constexpr events::Kind kMirrorStartRaised{"mirror_start_raised", "link", LogLeve
 constexpr Duration kLowEpochTime = 10s;
 constexpr std::int64_t kFirstLagMsMax = to_millis(Duration::max() / 2);
 
-// Every replica knows when it last appended, also after a restart.
+// The files tell when a replica last appended, unless they were restored or copied.
 CopyProgress first_progress(const log::PartitionLog& log, const MirrorRecord& record, Moment now) {
     if (log.log_start_offset() == log.log_end_offset()) {
         return {now, true};
@@ -81,7 +81,8 @@ replica::Partition* MirrorPartition::led() const {
 }
 
 OwnLog MirrorPartition::own_log(const log::PartitionLog& log) const {
-    return {log.log_start_offset(), log.log_end_offset(), log.epochs(), x_record->has_begun};
+    return {log.log_start_offset(), log.log_end_offset(), log.epochs(), x_record->has_begun,
+            x_record->skips_lost};
 }
 
 void MirrorPartition::changed() const {
@@ -112,12 +113,17 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
     if (partition == nullptr) {
         return;
     }
-    if (before->resumes != x_record->resumes) {
+    if (before->resumes != x_record->resumes ||
+        (before->phase != x_record->phase && x_record->phase == Phase::rewinding)) {
+        x_is_sealed = false;
         x_stop = {};
         x_low_epoch_since.reset();
         x_problem.clear();
         x_copy.reconnected();
         x_rewind.reset();
+    }
+    if (x_rewind != nullptr && own_log(partition->log()).is_empty()) {
+        x_progress = first_progress(partition->log(), *x_record, moment_of(x_loop));
     }
     if (x_record->phase != Phase::rewinding ||
         !x_record->rewinds.contains(x_id.partition.value())) {
@@ -428,8 +434,7 @@ void MirrorPartition::advance_phase(replica::Partition& partition) {
     }
     const CutOver copy =
         end_of_copy(log.epochs(), log.log_end_offset(), log.producers(), x_record->epoch_floor);
-    for (const Bytes& batch :
-         sealing_batches(copy, log.log_end_offset(), log.producers(), x_loop.wall_now().millis)) {
+    for (const Bytes& batch : sealing_batches(copy, log.producers(), x_loop.wall_now().millis)) {
         if (const log::AppendResult result = partition.append_seal(batch); !result.ok()) {
             x_problem = fmt::format("cannot end the copy: {}", result.message);
             return;

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/collections.h"
 #include "lib/base/json.h"
 #include "lib/base/json_path.h"
 
@@ -80,9 +81,8 @@ Status read_partitions(const json& stored, MirrorRecord& record) {
     }
     record.rewinds = TRY(rewinds_of(stored, "rewinds"));
     record.past_cuts = TRY(rewinds_of(stored, "past_cuts"));
-    for (const auto& [index, row] : TRY(rows_of(stored, "unconfirmed_cuts", 0))) {
-        record.unconfirmed_cuts.insert(index);
-    }
+    record.unconfirmed_cuts = key_set(TRY(rows_of(stored, "unconfirmed_cuts", 0)));
+    record.released = key_set(TRY(rows_of(stored, "released", 0)));
     for (const auto& [index, row] : TRY(rows_of(stored, "cut_overs", 4))) {
         CutOver& cut = record.cut_overs[index] = {row[0], to_epoch(row[1]), row[2], row[3]};
         for (std::size_t i = 4; i + 1 < row.size(); i += 2) {
@@ -120,10 +120,12 @@ std::string encode(const MirrorRecord& record) {
     stored["epoch_floor"] = record.epoch_floor;
     stored["resumes"] = record.resumes;
     stored["accepts_gaps"] = record.accepts_gaps;
+    stored["skips_lost"] = record.skips_lost;
     stored["behind_since"] = record.behind_since;
     stored["is_rewound"] = record.is_rewound;
     stored["has_begun"] = record.has_begun;
     stored["is_failover"] = record.is_failover;
+    stored["owes_limits"] = record.owes_limits;
     stored["aborted_count"] = record.aborted_count;
     stored["promoted_at"] = record.promoted_at;
     for (const auto& [index, stop] : record.stops) {
@@ -133,6 +135,9 @@ std::string encode(const MirrorRecord& record) {
     add_rewinds(stored, "past_cuts", record.past_cuts);
     for (const std::int32_t index : record.unconfirmed_cuts) {
         stored["unconfirmed_cuts"].push_back(Row{index});
+    }
+    for (const std::int32_t index : record.released) {
+        stored["released"].push_back(Row{index});
     }
     for (const auto& [index, cut] : record.cut_overs) {
         Row row{index, cut.offset, cut.epoch, cut.source_end, cut.source_age_ms};
@@ -169,10 +174,12 @@ Result<MirrorRecord> decode_mirror(std::string_view text) {
     record.epoch_floor = to_epoch(TRY(number("epoch_floor", 0, kFloorMax)));
     record.resumes = TRY(number("resumes", 0, kNumberMax));
     record.accepts_gaps = value_at(stored, {"accepts_gaps"}) == true;
+    record.skips_lost = value_at(stored, {"skips_lost"}) == true;
     record.behind_since = TRY(number("behind_since", -1, kNumberMax));
     record.is_rewound = value_at(stored, {"is_rewound"}) == true;
     record.has_begun = value_at(stored, {"has_begun"}) == true;
     record.is_failover = value_at(stored, {"is_failover"}) == true;
+    record.owes_limits = value_at(stored, {"owes_limits"}) == true;
     record.aborted_count = static_cast<std::int32_t>(TRY(number("aborted_count", 0, INT32_MAX)));
     record.promoted_at = TRY(number("promoted_at", -1, kNumberMax));
     TRY(read_partitions(stored, record));

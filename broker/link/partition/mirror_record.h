@@ -84,8 +84,11 @@ struct MirrorRecord {
     std::int32_t epoch_floor = 0;
     // Rises with every order to go on, after which leaders forget why they had stopped.
     std::int64_t resumes = 0;
-    bool accepts_gaps = false;       // until the topic has caught up
-    std::int64_t behind_since = -1;  // wall time; set while far behind, and by a reversal
+    bool accepts_gaps = false;  // until the topic has caught up
+    bool skips_lost = false;    // likewise: an empty log restarts where the source's begins
+    // The wall time at which the copy was last known to be complete. A topic that is not compacted
+    // has it only while it is far behind.
+    std::int64_t behind_since = -1;
     std::map<std::int32_t, Stop> stops = {};
     std::map<std::int32_t, Rewind> rewinds = {};
     bool is_rewound = false;  // all rewinds are done, and the floor has been raised since
@@ -101,6 +104,9 @@ struct MirrorRecord {
     std::map<std::int32_t, CutOver> cut_overs = {};
     std::int32_t aborted_count = 0;
     std::int64_t promoted_at = -1;  // wall time
+    // These partitions take writes already, while the cut-over waits for others.
+    std::set<std::int32_t> released = {};
+    bool owes_limits = false;  // some groups had no coordinator when offsets were lowered
 
     bool fetches() const { return phase == Phase::mirroring || phase == Phase::draining; }
     // The topic was promoted, and a restore of the coordinators has brought an older record back.

@@ -81,8 +81,12 @@ class LinkCommand {
                 return promote();
             case LinkVerb::failover:
                 return failover();
+            case LinkVerb::attach:
+                return show_topics(TRY(alter(LinkAction::attach)));
+            case LinkVerb::detach:
+                return detach();
             case LinkVerb::remove:
-                return order(LinkAction::remove, "Deleted");
+                return remove();
             case LinkVerb::copy_back:
                 return copy_back(x_session, TRY(describe({.with_partitions = true})).front(),
                                  x_task);
@@ -177,7 +181,7 @@ class LinkCommand {
         if (!settings.contains(kafka::link_setting::kGroups)) {
             fmt::print("No offsets of groups are copied, because --groups was not given.\n");
         }
-        return show_topics(change.topics);
+        return show_topics(change);
     }
 
     Status update(const LinkSettings& settings) {
@@ -194,11 +198,15 @@ class LinkCommand {
             warn(fmt::format("an update replaces all settings, so these are no longer set: {}",
                              fmt::join(dropped, ", ")));
         }
-        return show_topics(change.topics);
+        return show_topics(change);
     }
 
     // It waits for the topics, so that a command that follows at once does not miss them.
-    Status show_topics(const std::vector<std::string>& topics) {
+    Status show_topics(const kafka::LinkChange& change) {
+        const std::vector<std::string>& topics = change.topics;
+        if (!change.note.empty()) {
+            warn(change.note);
+        }
         if (topics.empty()) {
             warn("no topic of the source matches the pattern yet");
             return {};
@@ -248,6 +256,28 @@ class LinkCommand {
         return {};
     }
 
+    Status detach() {
+        const kafka::LinkChange change = TRY(alter(LinkAction::detach));
+        const LinkView link = TRY(describe({})).front();
+        CutOverGoal goal = goal_of(change, kafka::LinkState::failed_over);
+        const auto listed = to_set<std::string>(link.topics, &LinkView::Topic::name);
+        std::erase_if(goal.topics, [&](const std::string& name) { return !listed.contains(name); });
+        TRY(finish_cut_over(goal));
+        fmt::print("Detached {}\n", topics_text(change.topics));
+        return {};
+    }
+
+    Status remove() {
+        const LinkView link = TRY(describe({})).front();
+        for (const LinkView::Topic& topic : link.topics) {
+            if (topic.late_records > 0) {
+                warn(fmt::format("the source has {} of {} beyond the cut-over",
+                                 counted(topic.late_records, "offset"), topic.name));
+            }
+        }
+        return order(LinkAction::remove, "Deleted");
+    }
+
     Status check() {
         const LinkView link = TRY(describe({.with_check = true})).front();
         fmt::print("{}", findings_text(link));
@@ -267,6 +297,7 @@ class LinkCommand {
         fmt::print(stderr, "{}", findings_text(before));
         CutOverGoal goal = goal_of(TRY(alter(LinkAction::promote)), kafka::LinkState::promoted);
         goal.failed_over_before = topics_in_state(before, kafka::LinkState::failed_over);
+        goal.failed_over_before.merge(topics_in_state(before, kafka::LinkState::failing_over));
         print_flushed(
             "The promotion completes when the producers and consumers at the source have stopped.\n"
             "Ctrl-C ends only the waiting; 'millrace link resume {}' calls the promotion off.\n",

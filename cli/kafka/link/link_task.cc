@@ -25,10 +25,12 @@ constexpr std::array kLinkOptions{
            "Client properties for the source. Key stores and trust stores are read on this "
            "machine. Its bootstrap.servers counts if --source is not given."},
     Option{"topics", "pattern",
-           "The topics to copy: a regular expression, in which a comma means \"or\". With resume, "
-           "promote, failover and copy-back: only these topics of the link.",
+           "The topics to copy: a regular expression, in which a comma means \"or\". With other "
+           "actions than create and update: only these topics of the link.",
            true},
     other_spelling("topic", "topics"),
+    Option{"exclude-topics", "pattern", "The topics to leave out.", true},
+    Option{"no-schemas", "", "Leave out _schemas, which is otherwise copied with any --topics."},
     Option{"groups", "pattern", "The groups whose offsets are copied; default: none.", true},
     other_spelling("group", "groups"),
     Option{"acls", "", "Copy ACLs too."},
@@ -37,17 +39,18 @@ constexpr std::array kLinkOptions{
     Option{"connections", "count", "Connections from each broker to each broker of the source."},
     Option{"replication-factor", "count", "The replication factor of the copies."},
     Option{"keep-log-start", "", "Keep the records that the source deletes."},
-    Option{"reverse", "", "Turn the topics that the source has promoted from here into mirrors."},
+    Option{"reverse", "", "Attach the topics that exist here, as on the way back to a site."},
     Option{"quiet-time", "ms",
            "How long the source must stand still before a promotion completes; default: 3000."},
     Option{"partitions", "", "With status: show every partition."},
     Option{"json", "", "With status: print JSON, in which null means unknown."},
     Option{"wait", "", "With status: wait until the lag is zero."},
     Option{"timeout", "seconds",
-           "With promote, failover and status --wait: stop waiting after this time, and exit with "
-           "status 1. The brokers go on."},
-    Option{"set-aside-tail", "", "With resume: set aside the records that the source has lost."},
-    Option{"skip-lost", "", "With resume: restart the copy where the source's log begins."},
+           "With promote, failover, detach and status --wait: stop waiting after this time, and "
+           "exit with status 1. The brokers go on."},
+    Option{"set-aside-tail", "", "Set aside the records that the source does not have."},
+    Option{"skip-lost", "",
+           "Restart the copy where the source's log begins. With create and update: always."},
     Option{"accept-gaps", "", "With resume: go on although tombstones or markers may be missing."},
     Option{"copy-anew", "", "With resume: delete the topics here, and copy them again."},
 };
@@ -61,7 +64,9 @@ constexpr Usage kLinkUsage{
         "  status     Show the state, the lag and the time left. Without a name, of all links.\n"
         "  pause      Stop copying until the link is resumed.\n"
         "  resume     Go on after a pause or a stop, or call off a promotion that still waits.\n"
-        "  check      List what a cut-over would break.\n"
+        "  check      Try a promotion: list what blocks it, what is copied and what is not.\n"
+        "  attach     Compare existing topics with the source, and make them mirrors.\n"
+        "  detach     Take topics out of the link. They stay, and accept writes.\n"
         "  promote    Wait until nothing is missing, and then accept writes here.\n"
         "  failover   Accept writes here at once, without the source.\n"
         "  copy-back  After a promotion, write the newer records to the source at their offsets.\n"
@@ -83,7 +88,7 @@ struct VerbRow {
 };
 constexpr std::string_view kSettingOptions =
     "source,source-config,topics,groups,acls,quotas,rate,connections,replication-factor,"
-    "keep-log-start,reverse,quiet-time";
+    "keep-log-start,reverse,quiet-time,exclude-topics,no-schemas,set-aside-tail,skip-lost";
 constexpr std::array kVerbs{
     VerbRow{"create", LinkVerb::create, kSettingOptions},
     VerbRow{"update", LinkVerb::update, kSettingOptions},
@@ -91,6 +96,8 @@ constexpr std::array kVerbs{
     VerbRow{"pause", LinkVerb::pause, ""},
     VerbRow{"resume", LinkVerb::resume, "topics,set-aside-tail,skip-lost,accept-gaps,copy-anew"},
     VerbRow{"check", LinkVerb::check, ""},
+    VerbRow{"attach", LinkVerb::attach, "topics,set-aside-tail"},
+    VerbRow{"detach", LinkVerb::detach, "topics,timeout"},
     VerbRow{"promote", LinkVerb::promote, "topics,timeout"},
     VerbRow{"failover", LinkVerb::failover, "topics,timeout"},
     VerbRow{"copy-back", LinkVerb::copy_back, "source,source-config,topics"},
@@ -144,14 +151,14 @@ Result<std::string> pattern_of(const Options& options, std::string_view name) {
     return fmt::to_string(fmt::join(parts, ","));
 }
 
-Result<kafka::LinkRemedy> remedy_of(const Options& options) {
+Result<kafka::LinkRemedy> remedy_of(const Options& options, LinkVerb verb) {
     using kafka::LinkRemedy;
     LinkRemedy chosen = LinkRemedy::none;
     for (const auto& [name, remedy] : {std::pair("set-aside-tail", LinkRemedy::set_aside_tail),
                                        std::pair("skip-lost", LinkRemedy::skip_lost),
                                        std::pair("accept-gaps", LinkRemedy::accept_gaps),
                                        std::pair("copy-anew", LinkRemedy::copy_anew)}) {
-        if (!options.has(name)) {
+        if (!options.has(name) || (remedy == LinkRemedy::skip_lost && verb != LinkVerb::resume)) {
             continue;
         }
         if (std::exchange(chosen, remedy) != LinkRemedy::none) {
@@ -175,12 +182,17 @@ Result<LinkSettings> settings_of(const Options& options, const std::string& topi
     }
     LinkSettings settings;
     settings.emplace(key::kTopics, topics);
+    if (options.has("exclude-topics")) {
+        settings.emplace(key::kExcludedTopics, TRY(pattern_of(options, "exclude-topics")));
+    }
     if (options.has("groups")) {
         settings.emplace(key::kGroups, TRY(pattern_of(options, "groups")));
     }
     for (const auto& [name, setting, value] :
          {std::tuple("acls", key::kAcls, "true"), std::tuple("quotas", key::kQuotas, "true"),
           std::tuple("reverse", key::kReverse, "true"),
+          std::tuple("skip-lost", key::kSkipLost, "true"),
+          std::tuple("no-schemas", key::kSchemas, "false"),
           std::tuple("keep-log-start", key::kFollowLogStart, "false")}) {
         if (options.has(name)) {
             settings.emplace(setting, value);
@@ -229,7 +241,10 @@ Result<LinkTask> link_task_of(const Options& options) {
     }
     TRY(check_taken(options, row));
     task.topics = TRY(pattern_of(options, "topics"));
-    task.remedy = TRY(remedy_of(options));
+    if (task.topics.empty() && (task.verb == LinkVerb::attach || task.verb == LinkVerb::detach)) {
+        return invalid("--topics is needed: the topics to {}.", row.word);
+    }
+    task.remedy = TRY(remedy_of(options, task.verb));
     if (const auto seconds = TRY(options.number("timeout", 1, kSecondsMax))) {
         if (task.verb == LinkVerb::status && !task.waits) {
             return invalid("With status, --timeout needs --wait.");

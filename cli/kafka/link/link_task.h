@@ -20,6 +20,8 @@ enum class LinkVerb {
     check,
     promote,
     failover,
+    attach,
+    detach,
     remove,
     copy_back
 };

@@ -127,6 +127,7 @@ Json link_json(const LinkView& link) {
             {"lag_ms", known(link.lag_ms)},
             {"bytes_per_second", known(link.bytes_per_second)},
             {"time_left_ms", known(link.time_left_ms)},
+            {"detached_topics", link.detached_topics},
             {"problems", std::move(problems)},
             {"topics", to_vector<Json>(link.topics, topic_json)}};
 }
@@ -173,6 +174,9 @@ std::string link_status_text(const LinkView& link, bool with_partitions) {
     if (!is_cut_over(kafka::link_state_of(link.state))) {
         out += fmt::format("  Progress  {}\n", lag_text(link));
     }
+    if (!link.detached_topics.empty()) {
+        out += fmt::format("  Detached  {}\n", some_names(link.detached_topics));
+    }
     out += link.topics.empty() ? "\nThe link has no topics.\n" : topic_table(link);
     out += with_partitions ? partition_table(link) : "";
     const std::string problems = problems_text(link);
@@ -187,8 +191,10 @@ std::string links_json(std::span<const LinkView> links) {
 std::string findings_text(const LinkView& link) {
     std::string out;
     for (const auto& finding : link.findings) {
-        out += fmt::format("{} ({}): {}\n", finding.is_blocking ? "BLOCKING" : "WARNING",
-                           visible(finding.kind), visible(finding.message));
+        out += finding.kind == "copied"
+                   ? fmt::format("Copied: {}\n", visible(finding.message))
+                   : fmt::format("{} ({}): {}\n", finding.is_blocking ? "BLOCKING" : "WARNING",
+                                 visible(finding.kind), visible(finding.message));
     }
     return out;
 }

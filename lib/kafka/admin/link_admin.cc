@@ -28,8 +28,17 @@ void alter_link(ClusterClient& client, AlterLinkRequest request,
                 const std::function<void(Result<LinkChange>)>& then) {
     static constexpr FeatureInfo kLinks = info_of(Feature::link);
     static constexpr std::int32_t kRaiseTimeoutMs = 60'000;
+    constexpr std::size_t kPiece = link_setting::kPieceBytes;
+    for (auto& [name, value] : std::exchange(request.settings, {})) {
+        for (; value && value->size() > kPiece; value->erase(0, kPiece)) {
+            request.settings.push_back({name, value->substr(0, kPiece)});
+        }
+        request.settings.push_back({name, value});
+    }
     const auto change = [&client, request](bool has_raised, const auto& done) {
-        const auto read = [=](const auto& got) { return LinkChange{got.topics, has_raised}; };
+        const auto read = [=](const auto& got) {
+            return LinkChange{got.topics, has_raised, got.note};
+        };
         ask_about_links<LinkChange>(client, request, read, done);
     };
     const auto retry = [change, then](Result<admin::Each<std::string>> updated) {

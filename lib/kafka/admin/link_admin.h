@@ -12,6 +12,7 @@ namespace millrace::kafka {
 struct LinkChange {
     std::vector<std::string> topics;  // those that the action concerns
     bool has_raised_level = false;    // millrace.link.version was 0 before a creation
+    std::string note = {};            // what is set aside or detached
 };
 
 // The creation of a link raises the feature level if necessary. All actions may be repeated.

@@ -77,9 +77,11 @@ Call<> alter_quotas(const std::vector<QuotaPart>& entity, const QuotaEdits& edit
 }
 
 Call<ScramUsers> describe_credentials(const std::optional<std::string>& user) {
-    DescribeUserScramCredentialsRequest request{.users = std::nullopt};
+    // An empty list means all users, as null does. Kafka cannot answer null with a refusal.
+    DescribeUserScramCredentialsRequest request;
+    request.users.emplace();
     if (user) {
-        request.users.emplace().push_back({.name = *user});
+        request.users->push_back({.name = *user});
     }
     return make_call<ScramUsers>(AnyBroker{}, std::move(request), [](auto&& got) {
         std::erase_if(got.results, [](const ScramUser& row) {

@@ -61,7 +61,7 @@ TEST_CASE("A cut-over waits for every leader in each phase, and for the groups a
     Reported topic;
     topic.reports[1].source_end_offset = 44;
     topic.record = begin_cut_over(topic.record, topic.facts(), true).value();
-    REQUIRE(topic.record.epoch_floor == 20'006);
+    REQUIRE(topic.record.epoch_floor == 1'000'000);
     topic.reports[0].is_done = false;
     REQUIRE_FALSE(routine_step(topic.record, topic.facts()));
     topic.reports[0].is_done = true;
@@ -81,6 +81,30 @@ TEST_CASE("A cut-over waits for every leader in each phase, and for the groups a
     REQUIRE(topic.status({.link = link, .broker_behind = 2}).waiting_for ==
             "broker 2 to accept writes");
     REQUIRE(topic.status({.link = link}).state == "failed-over");
+}
+
+TEST_CASE("A partition without a leader, and groups without a coordinator, follow later") {
+    using Limits = std::map<std::int32_t, std::int64_t>;
+    const Reported topic;
+    TopicFacts facts = topic.facts();
+    facts.partitions[1] = {.index = 1, .has_leader = false};
+    MirrorRecord record = begin_cut_over(topic.record, facts, true).value();
+    record = routine_step(record, facts).value();
+    REQUIRE(group_limits(record, facts) == Limits{{0, 30}});
+    record = after_group_limits(record, facts);
+    REQUIRE(record.released == std::set{0});
+    facts.partitions[0].report = nullptr;
+    REQUIRE_FALSE(routine_step(record, facts));
+
+    facts.partitions[1] = topic.facts().partitions[1];
+    facts.now_millis = 99;
+    record = routine_step(record, facts).value();
+    REQUIRE(group_limits(record, facts) == Limits{{1, 30}});
+    record = after_group_limits(record, facts);
+    REQUIRE((record.phase == Phase::promoted && record.promoted_at == 5));
+    record.owes_limits = true;
+    REQUIRE(group_limits(record, facts) == Limits{{0, 30}, {1, 30}});
+    REQUIRE_FALSE(group_limits(after_group_limits(record, facts), facts));
 }
 
 TEST_CASE("Only the stops that the source could hide later are stored") {

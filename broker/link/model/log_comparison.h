@@ -1,0 +1,35 @@
+// Finds where two logs of a partition part, from a few of their batches. A batch that has the same
+// offsets, leader epoch and checksum in both stands for all that precedes it.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "broker/link/partition/mirror_record.h"
+#include "broker/log/format/batch_header.h"
+#include "lib/jobs/job.h"
+
+namespace millrace::broker::link {
+
+using FoundBatch = std::optional<log::BatchHeader>;
+
+struct ComparedLog {
+    std::int64_t start = 0;
+    std::int64_t end = 0;
+    // The first batch that ends at this offset or later.
+    std::function<jobs::Job<FoundBatch>(std::int64_t offset)> batch_at;
+};
+
+struct Comparison {
+    std::int64_t common_end = 0;
+    std::int64_t own_end = 0;
+    std::int64_t tail = 0;  // the offsets behind common_end that this cluster still has
+    std::optional<std::int64_t> common_time = std::nullopt;  // of the last common batch
+};
+
+// A batch that the source has deleted or compacted counts as common only if it lies before the
+// cut-over of an earlier link between the two. Errors: those of batch_at.
+jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
+                                   std::optional<mirror::CutOver> cut_over);
+
+}  // namespace millrace::broker::link
