@@ -9,10 +9,7 @@ constexpr std::int64_t kBackupNumberMax = std::int64_t{1} << 62;
 
 void describe_backup_key(FieldVisitor& v, BackupKey& key, const ObjectField& field) {
     v.begin_object("key", field);
-    v.text("secretName", key.secret,
-           {.doc = "The name of a Secret in the same namespace.",
-            .pattern = kSecretName,
-            .required = true});
+    describe_secret_name(v, key.secret);
     v.text("entry", key.entry,
            {.doc = "The key in the Secret that contains at least 16 printable ASCII characters. "
                    "Defaults to key."});

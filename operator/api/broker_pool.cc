@@ -54,8 +54,6 @@ void describe(FieldVisitor& v, BrokerPoolSpec& spec) {
 }
 
 void describe(FieldVisitor& v, BrokerPoolStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.integer("replicas", status.replicas, {.doc = "The current number of brokers in the pool."});
     v.integer("readyReplicas", status.ready_replicas,
               {.doc = "The number of brokers in the pool that are ready."});
@@ -77,7 +75,7 @@ void describe(FieldVisitor& v, BrokerPoolStatus& status) {
     v.integer("drainSecondsLeft", status.drain_seconds_left,
               {.doc = "The estimated number of seconds until the drain completes, at the "
                       "average rate so far."});
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -15,10 +15,7 @@ void describe_bucket_trust(FieldVisitor& v, Bucket& bucket, bool is_spec) {
         "trustedCertificate",
         {.doc =
              "The CA certificates with which the servers verify endpoint and stsEndpoint. If unset, they trust the public root certificates of the image."});
-    v.text("secretName", bucket.trusted_secret,
-           {.doc = "The name of a Secret in the same namespace.",
-            .pattern = kSecretName,
-            .required = is_spec});
+    describe_secret_name(v, bucket.trusted_secret, is_spec);
     v.text("certificate", bucket.trusted_entry,
            {.doc = "The key in the Secret that contains the CA certificates in PEM format. "
                    "Defaults to ca.crt."});
@@ -29,10 +26,7 @@ void describe_bucket_keys(FieldVisitor& v, Bucket& bucket, bool is_spec) {
     v.begin_object("keys",
                    {.doc = "Static keys from a Secret. The servers take new keys "
                            "without a restart. Set one of keys, webIdentity and identity."});
-    v.text("secretName", bucket.keys_secret,
-           {.doc = "The name of a Secret in the same namespace.",
-            .pattern = kSecretName,
-            .required = is_spec});
+    describe_secret_name(v, bucket.keys_secret, is_spec);
     v.text("accessKeyId", bucket.key_id_entry,
            {.doc = "The key in the Secret that contains the access key ID. Defaults to "
                    "AWS_ACCESS_KEY_ID."});

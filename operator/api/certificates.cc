@@ -42,6 +42,13 @@ void begin_certificates(FieldVisitor& v, CertificateTerms& terms) {
             .allowed = {"ECDSA", "RSA"}});
 }
 
+void describe_secret_name(FieldVisitor& v, std::string& name, bool is_required) {
+    v.text("secretName", name,
+           {.doc = "The name of a Secret in the same namespace.",
+            .pattern = kSecretName,
+            .required = is_required});
+}
+
 void describe_authority(FieldVisitor& v, std::string_view name, AuthoritySpec& authority,
                         std::string_view doc) {
     v.begin_object(name, {.doc = doc});

@@ -10,6 +10,7 @@ namespace millrace::kube_operator::api {
 inline constexpr std::string_view kAnnotationForceReplace = "millrace.dev/force-replace";
 
 inline constexpr std::string_view kSecretName = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";  // a pattern
+void describe_secret_name(FieldVisitor& visitor, std::string& name, bool is_required = true);
 
 enum class KeyAlgorithm { ecdsa, rsa };
 std::string_view name_of(KeyAlgorithm algorithm);

@@ -16,21 +16,27 @@ void describe_link_login(FieldVisitor& v, LinkLogin& login) {
          .rules = {{"(self.type == 'oauth') == has(self.tokenEndpointUri)",
                     "tokenEndpointUri is needed for type oauth, and only for it"},
                    {"self.type == 'oauth' || !(has(self.scope) || has(self.trustedCertificate))",
-                    "scope and trustedCertificate need type oauth"}}});
+                    "scope and trustedCertificate need type oauth"},
+                   {"self.type == 'aws-msk-iam' ? !has(self.username) : "
+                    "has(self.username) && has(self.secretName) && !has(self.region)",
+                    "type aws-msk-iam takes no username; the others need username and secretName, "
+                    "and take no region"}}});
     v.text("type", login.type,
            {.doc = "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL "
                    "mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers "
-                   "obtain with client credentials.",
+                   "obtain with client credentials. aws-msk-iam uses AWS_MSK_IAM.",
             .length_max = 16,
-            .allowed = {"scram-sha-512", "scram-sha-256", "plain", "oauth"},
+            .allowed = {"scram-sha-512", "scram-sha-256", "plain", "oauth", "aws-msk-iam"},
             .required = true});
-    v.text("username", login.name,
-           {.doc = "The user name, or the client ID for type oauth.", .required = true});
-    v.text("secretName", login.secret,
-           {.doc = "The name of a Secret in the same namespace with the password, or with the "
-                   "client secret for type oauth.",
-            .pattern = kSecretName,
-            .required = true});
+    v.text("username", login.name, {.doc = "The user name, or the client ID for type oauth."});
+    v.text(
+        "secretName", login.secret,
+        {.doc = "The name of a Secret in the same namespace with the password, or with the "
+                "client secret for type oauth. For aws-msk-iam it has AWS_ACCESS_KEY_ID, "
+                "AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN; if unset, the brokers' own "
+                "identity signs, for the hosts in their millrace.link.iam.hosts.",
+         .pattern = kSecretName});
+    v.text("region", login.region, {.doc = "For aws-msk-iam, if the hosts do not name it."});
     v.text("key", login.secret_entry,
            {.doc = "The key in the Secret that contains the password or the client secret. "
                    "Defaults to password.",
@@ -42,8 +48,7 @@ void describe_link_login(FieldVisitor& v, LinkLogin& login) {
     v.text("scope", login.scope, {.doc = "For type oauth, the scope that the brokers request."});
     describe_trusted(v, login.trusted_secret, login.trusted_entry,
                      {.doc = "For type oauth, the CA certificates with which brokers verify "
-                             "tokenEndpointUri. The container image has no CA certificates of its "
-                             "own."});
+                             "tokenEndpointUri. If unset, they trust the public CAs."});
     v.end_object();
 }
 
@@ -58,11 +63,11 @@ void describe_link_source(FieldVisitor& v, LinkSource& source) {
             .length_max = 1024,
             .required = true});
     v.begin_object("tls", {.doc = "TLS settings for connections to the source. If unset, brokers "
-                                  "connect in plaintext."});
+                                  "connect in plaintext.",
+                           .is_given = &source.has_tls});
     describe_trusted(v, source.trusted_secret, source.trusted_entry,
                      {.doc = "The CA certificates with which the source's brokers are verified. "
-                             "The container image has no CA certificates of its own.",
-                      .required = true});
+                             "If unset, the public CAs of the image are trusted."});
     describe_certificate(v, source.certificate,
                          "The client certificate that brokers present to the source. If unset, "
                          "they present none.");
@@ -81,6 +86,12 @@ void describe_link_copy(FieldVisitor& v, ClusterLinkSpec& spec) {
             .pattern = "^.+$",
             .length_max = kLinkPatternMax,
             .required = true});
+    v.text("excludeTopics", spec.excluded_topics,
+           {.doc = "The topics to leave out, in the same form. A mirror among them fails over.",
+            .length_max = kLinkPatternMax});
+    v.boolean("schemas", spec.copies_schemas,
+              "Whether _schemas is copied even if topics does not match it. Defaults to true.",
+              true);
     v.text("groups", spec.groups,
            {.doc = "The groups whose offsets are copied, in the same form. If unset, no offsets "
                    "are copied.",
@@ -93,10 +104,6 @@ void describe_link_copy(FieldVisitor& v, ClusterLinkSpec& spec) {
               "Whether records that are deleted from the start of a source partition are deleted "
               "in the copy too. Defaults to true.",
               true);
-    v.boolean("reverse", spec.is_reverse,
-              "Whether topics that the source once promoted from this cluster become its mirrors. "
-              "Records that the source never received are set aside. Defaults to false.",
-              false);
     v.integer("rateBytesPerSecond", spec.rate,
               {.doc = "The maximum number of bytes per second that the whole link copies. If "
                       "unset, there is no limit.",
@@ -114,6 +121,42 @@ void describe_link_copy(FieldVisitor& v, ClusterLinkSpec& spec) {
                .max = 32767});
 }
 
+void describe_some_topics(FieldVisitor& v, std::string& topics) {
+    v.text("topics", topics,
+           {.doc = "The topics, in the form of spec.topics.",
+            .pattern = "^.+$",
+            .length_max = kLinkPatternMax,
+            .required = true});
+}
+
+void describe_link_remedies(FieldVisitor& v, ClusterLinkSpec& spec) {
+    v.text(
+        "onSourceDeletion", spec.on_source_deletion,
+        {.doc = "What follows when the source deletes a topic. Stop (the default) keeps the copy "
+                "and reports it. Detach makes the copy an ordinary topic. Delete deletes the copy "
+                "and mirrors a new topic of that name. _schemas always stops.",
+         .allowed = {"Stop", "Detach", "Delete"}});
+    v.boolean("skipLost", spec.skips_lost,
+              "Whether a partition restarts at the source's log start if the source has deleted "
+              "records that were not copied. Defaults to false, which stops it.",
+              false);
+    v.boolean("reverse", spec.is_reverse,
+              "Whether topics that exist on both sides become mirrors here when the link first "
+              "selects them. Defaults to false.",
+              false);
+    v.boolean("setAsideTail", spec.sets_aside_tail,
+              "Whether reverse may set aside the records that the source lacks. Defaults to false, "
+              "which refuses the link and reports their number.",
+              false);
+    v.objects("attach", spec.attachments,
+              {.doc = "Existing topics that become mirrors. Each entry applies once."},
+              [](FieldVisitor& item, LinkAttachment& entry) {
+                  describe_some_topics(item, entry.topics);
+                  item.boolean("setAsideTail", entry.sets_aside_tail, "As spec.setAsideTail.",
+                               false);
+              });
+}
+
 constexpr std::string_view kLinkGoalNames[] = {"", "Mirroring", "Paused", "Promoted", "FailedOver"};
 
 void describe_link_goal(FieldVisitor& v, LinkGoal& goal, const TextField& rule) {
@@ -128,18 +171,14 @@ void describe_link_state(FieldVisitor& v, ClusterLinkSpec& spec) {
         {.doc = "The desired state. Mirroring (the default) copies. Paused stops copying. "
                 "Promoted makes the topics writable once nothing is missing. FailedOver makes "
                 "them writable at once, without the source and without what was not copied. "
-                "The last two end the link, which cannot be undone.",
+                "The last two end the link, and only attach opens it again.",
          .default_value = "Mirroring",
          .length_max = 16,
          .allowed = {"Mirroring", "Paused", "Promoted", "FailedOver"}});
     v.objects("cutOvers", spec.cut_overs,
               {.doc = "Topics that are cut over while the link goes on with the others."},
               [](FieldVisitor& item, LinkCutOver& cut_over) {
-                  item.text("topics", cut_over.topics,
-                            {.doc = "The topics, in the form of spec.topics.",
-                             .pattern = "^.+$",
-                             .length_max = kLinkPatternMax,
-                             .required = true});
+                  describe_some_topics(item, cut_over.topics);
                   describe_link_goal(
                       item, cut_over.state,
                       {.doc = "Promoted or FailedOver, as in spec.state. FailedOver applies "
@@ -208,12 +247,11 @@ void describe(FieldVisitor& v, ClusterLinkSpec& spec) {
                        "The KafkaCluster that holds the copy. Cannot be changed.", true);
     describe_link_source(v, spec.source);
     describe_link_copy(v, spec);
+    describe_link_remedies(v, spec);
     describe_link_state(v, spec);
 }
 
 void describe(FieldVisitor& v, ClusterLinkStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.text("state", status.state,
            {.doc = "The state that the brokers last reported: Mirroring, Paused, Stopped, "
                    "Promoting, FailingOver, Promoted or FailedOver.",
@@ -223,10 +261,13 @@ void describe(FieldVisitor& v, ClusterLinkStatus& status) {
     v.text_list("failedOver", status.failed_over,
                 {.doc = "The patterns in spec.cutOvers whose failover has been requested."},
                 {.length_max = kLinkPatternMax});
+    v.text_list("attached", status.attached,
+                {.doc = "The patterns in spec.attach that have been carried out."},
+                {.length_max = kLinkPatternMax});
     v.text("settingsVersion", status.settings_version,
            {.doc = "Identifies the settings and credentials that were last given to the brokers. "
                    "It reveals nothing about them."});
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -14,7 +14,7 @@ inline constexpr std::int64_t kStoppedPartitionsMax = 20;  // that a status list
 inline constexpr std::int64_t kLinkMessageMax = 1024;      // characters
 
 struct LinkLogin {
-    std::string type;  // oauth or a password login; empty: no SASL
+    std::string type;  // oauth, aws-msk-iam or a password login; empty: no SASL
     std::string name;  // of the user, or the ID of the OAuth client
     std::string secret;
     std::string secret_entry;
@@ -22,20 +22,27 @@ struct LinkLogin {
     std::string scope;
     std::string trusted_secret;  // for token_url
     std::string trusted_entry;
+    std::string region{};
 };
 
 struct LinkSource {
     std::string bootstrap;
-    std::string trusted_secret;  // empty: no TLS
+    std::string trusted_secret;  // empty: the public CAs
     std::string trusted_entry;
     ListenerCertificate certificate;
     bool verifies_host_name = true;
     LinkLogin login;
+    bool has_tls = false;
 };
 
 struct LinkCutOver {
     std::string topics;                  // a pattern
     LinkGoal state = LinkGoal::unknown;  // promoted or failed_over
+};
+
+struct LinkAttachment {
+    std::string topics;  // a pattern
+    bool sets_aside_tail = false;
 };
 
 struct ClusterLinkSpec {
@@ -54,6 +61,12 @@ struct ClusterLinkSpec {
     LinkGoal state = LinkGoal::unknown;
     std::vector<LinkCutOver> cut_overs;
     std::string deletion_policy;  // Delete or Retain
+    std::string excluded_topics{};
+    bool copies_schemas = true;
+    bool skips_lost = false;
+    std::string on_source_deletion{};  // Stop, Detach or Delete; empty: Stop
+    bool sets_aside_tail = false;      // with is_reverse
+    std::vector<LinkAttachment> attachments{};
 };
 
 struct StoppedPartition {
@@ -82,6 +95,7 @@ struct ClusterLinkStatus {
     std::string source_cluster_id;
     LinkFigures figures;
     std::vector<std::string> failed_over;  // the patterns of spec.cutOvers that were carried out
+    std::vector<std::string> attached{};   // likewise for spec.attach
     std::string settings_version;
     std::vector<Condition> conditions;
 };

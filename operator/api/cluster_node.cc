@@ -60,9 +60,7 @@ void describe(FieldVisitor& v, ClusterNodeStatus& status) {
     v.integer("restarts", status.restarts, {.doc = "The restart count of the node's container."});
     v.text("lastRestartReason", status.last_restart_reason,
            {.doc = "The reason for the most recent restart.", .length_max = 512});
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

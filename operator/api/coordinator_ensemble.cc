@@ -63,8 +63,6 @@ void describe(FieldVisitor& v, CoordinatorEnsembleSpec& spec) {
 }
 
 void describe(FieldVisitor& v, CoordinatorEnsembleStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.text("membersSummary", status.members_summary,
            {.doc = "The number of ready members and the total number of members, such as "
                    "2/3."});
@@ -99,7 +97,7 @@ void describe(FieldVisitor& v, CoordinatorEnsembleStatus& status) {
                    "Required, and plaintext when it is Off, Preparing or Ending."});
     describe_ensemble_backup(v, status.backup, status.restore);
     describe(v, status.rollout);
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -213,8 +213,6 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
 }
 
 void describe(FieldVisitor& v, KafkaClusterStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.text("clusterId", status.cluster_id,
            {.doc = "The Kafka cluster ID. A restore from the backup needs it."});
     v.integer("controllerId", status.controller_id,
@@ -269,7 +267,7 @@ void describe(FieldVisitor& v, KafkaClusterStatus& status) {
     describe(v, status.registry);
     describe_start(v, status);
     describe(v, status.rollout);
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

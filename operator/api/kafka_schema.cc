@@ -65,8 +65,6 @@ void describe(FieldVisitor& visitor, KafkaSchemaSpec& spec) {
 }
 
 void describe(FieldVisitor& visitor, KafkaSchemaStatus& status) {
-    visitor.integer("observedGeneration", status.observed_generation,
-                    {.doc = "The metadata.generation that the operator last reconciled."});
     visitor.text(
         "subject", status.subject,
         {.doc = "The subject that this resource manages.", .length_max = kSubjectLengthMax});
@@ -79,7 +77,7 @@ void describe(FieldVisitor& visitor, KafkaSchemaStatus& status) {
     visitor.text("compatibility", status.compatibility,
                  {.doc = "The compatibility level that this resource has set."});
     describe_name_proof(visitor, status.name_proof);
-    describe(visitor, status.conditions);
+    describe_outcome(visitor, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -50,8 +50,6 @@ std::int64_t applied_generation(const KafkaTopicStatus& status) {
 }
 
 void describe(FieldVisitor& v, KafkaTopicStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.integer("appliedGeneration", status.applied_generation,
               {.doc = "The last metadata.generation that was applied to the topic, or 0 if there "
                       "is none. It is absent when it equals observedGeneration."});
@@ -80,7 +78,7 @@ void describe(FieldVisitor& v, KafkaTopicStatus& status) {
                    "kubectl get.",
             .length_max = 1024});
     describe_name_proof(v, status.name_proof);
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -128,8 +128,6 @@ void describe(FieldVisitor& v, KafkaUserSpec& spec) {
 }
 
 void describe(FieldVisitor& v, KafkaUserStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.text("username", status.username,
            {.doc = "The user name by which the brokers identify the user.", .length_max = 256});
     v.text("secret", status.secret,
@@ -140,7 +138,7 @@ void describe(FieldVisitor& v, KafkaUserStatus& status) {
            {.doc = "The version of the Secret whose password was last applied to the "
                    "brokers."});
     describe_name_proof(v, status.name_proof);
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

@@ -48,6 +48,21 @@ constexpr PrinterColumn kBackupAge{"Backup", "date", ".status.backup.completeUnt
 constexpr std::string_view kSameEnsemble =
     "has(self.ensembleRef) == has(oldSelf.ensembleRef) && (!has(self.ensembleRef) || "
     "self.ensembleRef.name == oldSelf.ensembleRef.name)";
+// The registry follows the first TLS and the first login of its cluster. While a listener without
+// them stays, its clients do not expect that.
+constexpr Rule kRegistryKeepsClients{
+    "!has(oldSelf.registry) || !oldSelf.registry.enabled || !has(self.registry) || "
+    "!self.registry.enabled || has(self.registry.listener) || "
+    "(has(self.registry.allowAnonymous) && self.registry.allowAnonymous) || "
+    "has(oldSelf.authorization) || "
+    "(has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.authentication))) || "
+    "(has(self.listeners) && self.listeners.all(l, has(l.authentication))) || "
+    "(!has(self.authorization) && (!has(self.listeners) || "
+    "(!self.listeners.exists(l, has(l.authentication)) && "
+    "(self.listeners.all(l, has(l.tls) && l.tls) || !self.listeners.exists(l, has(l.tls) && l.tls) "
+    "|| (has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.tls) && l.tls))))))",
+    "this change would lock the present clients out of the schema registry; set "
+    "registry.listener to require logins, or registry.allowAnonymous (and plaintext, to keep HTTP)"};
 
 template <class T>
 void describe_fresh(FieldVisitor& visitor) {
@@ -115,7 +130,8 @@ Kind cluster_kind() {
                         "chroot cannot change: the cluster would lose its metadata"},
                        kBackupHasBucket,
                        kBackupHasFeatures,
-                       kBackupEndsFirst},
+                       kBackupEndsFirst,
+                       kRegistryKeepsClients},
         .describe_spec = describe_fresh<KafkaClusterSpec>,
         .describe_status = describe_fresh<KafkaClusterStatus>};
 }
@@ -250,28 +266,31 @@ Kind rebalance_kind() {
 }
 
 Kind link_kind() {
-    return {.kind = "ClusterLink",
-            .plural = "clusterlinks",
-            .short_name = "clk",
-            .doc =
-                "A link that copies topics and group offsets from another Kafka cluster into a "
-                "KafkaCluster. Every record keeps its offset.",
-            .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
-                        {"Source", "string", ".spec.source.bootstrapServers", 1},
-                        {"State", "string", ".status.state"},
-                        {"Topics", "integer", ".status.topics"},
-                        {"Lag", "integer", ".status.lagRecords"},
-                        {"Lag Seconds", "integer", ".status.lagSeconds", 1},
-                        {"Stopped", "integer", ".status.stoppedPartitionCount", 1},
-                        {"Ready", "string", kReady},
-                        {"Status", "string", kReadyMessage},
-                        kAge},
-            .rules = {{"size(self.metadata.name) <= 64",
-                       "metadata.name must be at most 64 characters: it names the link"}},
-            .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
-                            "clusterRef cannot change"}},
-            .describe_spec = describe_fresh<ClusterLinkSpec>,
-            .describe_status = describe_fresh<ClusterLinkStatus>};
+    return {
+        .kind = "ClusterLink",
+        .plural = "clusterlinks",
+        .short_name = "clk",
+        .doc =
+            "A link that copies topics and group offsets from another Kafka cluster into a "
+            "KafkaCluster. Every record keeps its offset.",
+        .columns = {{"Cluster", "string", ".spec.clusterRef.name"},
+                    {"Source", "string", ".spec.source.bootstrapServers", 1},
+                    {"State", "string", ".status.state"},
+                    {"Topics", "integer", ".status.topics"},
+                    {"Lag", "integer", ".status.lagRecords"},
+                    {"Lag Seconds", "integer", ".status.lagSeconds", 1},
+                    {"Stopped", "integer", ".status.stoppedPartitionCount", 1},
+                    {"Ready", "string", kReady},
+                    {"Status", "string", kReadyMessage},
+                    kAge},
+        .rules = {{"size(self.metadata.name) <= 64",
+                   "metadata.name must be at most 64 characters: it names the link"}},
+        .spec_rules =
+            {{"self.clusterRef.name == oldSelf.clusterRef.name", "clusterRef cannot change"},
+             {"!has(self.setAsideTail) || !self.setAsideTail || (has(self.reverse) && self.reverse)",
+              "setAsideTail needs reverse"}},
+        .describe_spec = describe_fresh<ClusterLinkSpec>,
+        .describe_status = describe_fresh<ClusterLinkStatus>};
 }
 
 Kind schema_kind() {

@@ -163,10 +163,9 @@ void describe_oauth(FieldVisitor& v, ListenerOAuth& oauth) {
            {.doc = "For type oauth, the token claim that contains the user name. Defaults to "
                    "sub.",
             .pattern = "^[^ $]+$"});
-    describe_trusted(
-        v, oauth.trusted_secret, oauth.trusted_entry,
-        {.doc = "For type oauth, the CA certificates with which brokers verify "
-                "jwksEndpointUri. The container image has no CA certificates of its own."});
+    describe_trusted(v, oauth.trusted_secret, oauth.trusted_entry,
+                     {.doc = "For type oauth, the CA certificates with which brokers verify "
+                             "jwksEndpointUri. If unset, they trust the public CAs of the image."});
 }
 
 void describe_authentication(FieldVisitor& v, ListenerSpec& listener) {
@@ -243,10 +242,7 @@ void describe_listener(FieldVisitor& v, ListenerSpec& listener) {
 
 void describe_certificate(FieldVisitor& v, ListenerCertificate& certificate, std::string_view doc) {
     v.begin_object("certificate", {.doc = doc});
-    v.text("secretName", certificate.secret,
-           {.doc = "The name of a Secret in the same namespace.",
-            .pattern = kSecretName,
-            .required = true});
+    describe_secret_name(v, certificate.secret);
     v.text("certificate", certificate.certificate_key,
            {.doc = "The key in the Secret that contains the certificate chain in PEM format. "
                    "Defaults to tls.crt."});
@@ -259,10 +255,7 @@ void describe_certificate(FieldVisitor& v, ListenerCertificate& certificate, std
 void describe_trusted(FieldVisitor& v, std::string& secret, std::string& entry,
                       const ObjectField& field) {
     v.begin_object("trustedCertificate", field);
-    v.text("secretName", secret,
-           {.doc = "The name of a Secret in the same namespace.",
-            .pattern = kSecretName,
-            .required = true});
+    describe_secret_name(v, secret);
     v.text("certificate", entry,
            {.doc = "The key in the Secret that contains the CA certificates in PEM format. "
                    "Defaults to ca.crt."});

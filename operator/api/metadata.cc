@@ -17,7 +17,10 @@ std::optional<WallTime> parse_time(std::string_view text) {
     return WallTime{std::chrono::milliseconds(seconds).count()};
 }
 
-void describe(FieldVisitor& visitor, std::vector<Condition>& conditions) {
+void describe_outcome(FieldVisitor& visitor, std::int64_t& generation,
+                      std::vector<Condition>& conditions) {
+    visitor.integer("observedGeneration", generation,
+                    {.doc = "The metadata.generation that the operator last reconciled."});
     visitor.objects(
         "conditions", conditions,
         {.doc = "The latest observations of the resource's state.",

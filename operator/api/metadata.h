@@ -42,7 +42,8 @@ struct Condition {
     bool operator==(const Condition&) const = default;
 };
 
-void describe(FieldVisitor& visitor, std::vector<Condition>& conditions);
+void describe_outcome(FieldVisitor& visitor, std::int64_t& generation,
+                      std::vector<Condition>& conditions);
 
 // Sets or replaces the condition of its type. last_transition_time is kept unless the status changes.
 void set_condition(std::vector<Condition>& conditions, Condition condition);

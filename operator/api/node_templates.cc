@@ -39,8 +39,8 @@ constexpr auto kPodFields = std::to_array<PodField>({
      "Additional environment variables. Those that the operator sets, and those that the servers "
      "read as settings, are rejected."},
     {"volumes", "array",
-     "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi "
-     "and image."},
+     "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, "
+     "image and downwardAPI."},
     {"volumeMounts", "array",
      "Where the additional volumes are mounted. They cannot cover the operator's directories."},
     {"initContainers", "array",

@@ -90,8 +90,6 @@ void describe(FieldVisitor& v, RebalanceSpec& spec) {
 }
 
 void describe(FieldVisitor& v, RebalanceStatus& status) {
-    v.integer("observedGeneration", status.observed_generation,
-              {.doc = "The metadata.generation that the operator last reconciled."});
     v.text("phase", status.phase,
            {.doc = "The phase of the rebalance: Planning, Blocked, Proposed, Executing, "
                    "Stopped or Completed.",
@@ -114,7 +112,7 @@ void describe(FieldVisitor& v, RebalanceStatus& status) {
               {.doc = "The replication throttle that is currently set on the brokers, in bytes "
                       "per second. 0 means no throttle."});
     v.end_object();
-    describe(v, status.conditions);
+    describe_outcome(v, status.observed_generation, status.conditions);
 }
 
 }  // namespace millrace::kube_operator::api

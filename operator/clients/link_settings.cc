@@ -4,21 +4,24 @@
 
 #include <set>
 
+#include "lib/base/text.h"
+
 namespace millrace::kube_operator::server {
 namespace {
 
-// The PEM blocks of certificates, without any other text.
-std::string certificates_in(std::string_view pem) {
-    constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
-    constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
-    std::string blocks;
-    for (std::size_t end = pem.find(kEnd); end != std::string_view::npos; end = pem.find(kEnd)) {
-        if (const std::size_t begin = pem.rfind(kBegin, end); begin != std::string_view::npos) {
-            blocks += fmt::format("{}{}\n", pem.substr(begin, end - begin), kEnd);
-        }
-        pem.remove_prefix(end + kEnd.size());
+Result<std::string> iam_jaas(const api::LinkLogin& login, const Secrets& secrets) {
+    std::string options = login.region.empty() ? "" : " awsRegion=" + jaas_quoted(login.region);
+    const auto quoted = [&](const char* entry) -> Result<std::string> {
+        const std::string value = TRY(entry_in(secrets, login.secret, entry));
+        return jaas_quoted(trim_text(value, " \r\n"));
+    };
+    if (!login.secret.empty()) {
+        options += " awsAccessKeyId=" + TRY(quoted("AWS_ACCESS_KEY_ID"));
+        options += " awsSecretAccessKey=" + TRY(quoted("AWS_SECRET_ACCESS_KEY"));
+        const Result<std::string> token = quoted("AWS_SESSION_TOKEN");
+        options += token ? " awsSessionToken=" + *token : "";
     }
-    return blocks;
+    return fmt::format("software.amazon.msk.auth.iam.IAMLoginModule required{};", options);
 }
 
 Result<std::string> link_jaas(const api::LinkLogin& login, const Secrets& secrets) {
@@ -69,7 +72,8 @@ Result<reconcile::LinkSettings> link_settings(const api::ClusterLinkSpec& spec,
             TRY(entry_in(secrets, source.certificate.secret, key.empty() ? "tls.key" : key));
     }
     if (!source.login.type.empty()) {
-        settings["sasl.jaas.config"] = TRY(link_jaas(source.login, secrets));
+        const auto jaas = source.login.type == "aws-msk-iam" ? iam_jaas : link_jaas;
+        settings["sasl.jaas.config"] = TRY(jaas(source.login, secrets));
     }
     return settings;
 }

@@ -61,31 +61,19 @@ void load_node_authority(PkiContext& context, const kube::JsonPtr& object, Wante
                    });
 }
 
-// The PEM certificates in a text, without any key that stands between them.
-std::string certificates_only(std::string_view text) {
-    constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
-    std::string certificates;
-    while (true) {
-        const std::size_t begin = text.find("-----BEGIN CERTIFICATE-----");
-        const std::size_t end = text.find(kEnd, begin);
-        if (end == std::string_view::npos) {
-            return certificates;
-        }
-        certificates += fmt::format("{}{}\n", text.substr(begin, end - begin), kEnd);
-        text.remove_prefix(end);
-    }
-}
-
-// Adds the stores that listeners take from Secrets of the user.
-Status add_listener_stores(const std::vector<api::ListenerSpec>& listeners, const Secrets& secrets,
+// Adds the stores that listeners and the registry take from Secrets of the user.
+Status add_listener_stores(const api::KafkaClusterSpec& spec, const Secrets& secrets,
                            ClusterCertificates& all) {
     SecretEntries& entries = all.for_all_nodes;
-    for (const api::ListenerSpec& listener : listeners) {
+    if (!spec.registry.certificate.secret.empty()) {
+        all.registry_store = key_store_in(secrets, spec.registry.certificate);
+    }
+    for (const api::ListenerSpec& listener : spec.listeners) {
         if (!listener.certificate.secret.empty()) {
             const std::string store = TRY(key_store_in(secrets, listener.certificate));
             entries[listener.name + ".pem"] = store;
             // The chain itself is trusted too, because a public CA leaves ca.crt out.
-            all.listener_trust[listener.name] = certificates_only(
+            all.listener_trust[listener.name] = certificates_in(
                 trusted_in(secrets, listener.certificate.secret, "").value_or("") + store);
         }
         if (const api::ListenerOAuth& oauth = listener.oauth; !oauth.trusted_secret.empty()) {
@@ -98,16 +86,16 @@ Status add_listener_stores(const std::vector<api::ListenerSpec>& listeners, cons
 
 void load_listener_stores(PkiContext& context, const api::KafkaCluster& cluster,
                           ClusterCertificates all, CertificatesLoaded then) {
-    std::vector<std::string> names;
+    std::vector<std::string> names{cluster.spec.registry.certificate.secret};
     for (const api::ListenerSpec& listener : cluster.spec.listeners) {
         names.insert(names.end(), {listener.certificate.secret, listener.oauth.trusted_secret});
     }
     std::erase(names, "");
     read_secrets(context, cluster.metadata.namespace_name, std::move(names),
-                 [listeners = cluster.spec.listeners, all = std::move(all),
+                 [spec = cluster.spec, all = std::move(all),
                   then = std::move(then)](const Result<Secrets>& secrets) mutable {
-                     const Status added = secrets ? add_listener_stores(listeners, *secrets, all)
-                                                  : fail(secrets.error());
+                     const Status added =
+                         secrets ? add_listener_stores(spec, *secrets, all) : fail(secrets.error());
                      added ? then(std::move(all)) : then(fail(added.error()));
                  });
 }
@@ -353,6 +341,12 @@ std::vector<reconcile::Action> registry_secret_actions(const PkiContext& context
         !cached || read_secret(*cached).entry(resources::kOperatorLoginEntry).empty()) {
         wanted.entries.emplace(resources::kOperatorLoginEntry,
                                "millrace-operator:" + make_password());
+    }
+    if (const std::string store = certificates.registry_store.value_or(""); !store.empty()) {
+        wanted.entries.emplace(resources::kOwnCertificateEntry, store);
+    }
+    if (reconcile::takes_client_certificates(input.cluster)) {
+        wanted.entries.insert(*certificates.for_all_nodes.find(std::string(kClientsCaEntry)));
     }
     std::set<std::string> names = reconcile::registry_names(input);
     for (std::int64_t index = 0; context.pod_address && index < spec.registry.replicas; ++index) {

@@ -12,6 +12,7 @@ struct ClusterCertificates {
     std::optional<api::Condition> key_replacement{};             // as in reconcile::NodeKnowledge
     api::KeyAlgorithm key_algorithm = api::KeyAlgorithm::ecdsa;  // of the nodes; see node_keys.h
     std::map<std::string, std::string> listener_trust{};         // as in reconcile::ConsoleView
+    Result<std::string> registry_store{};  // of spec.registry.certificate; an error stops no broker
 };
 using CertificatesLoaded = std::move_only_function<void(Result<ClusterCertificates>)>;
 

@@ -215,6 +215,19 @@ Result<std::string> trusted_in(const Secrets& secrets, const std::string& name,
     return text;
 }
 
+std::string certificates_in(std::string_view pem) {
+    constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+    constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
+    std::string blocks;
+    for (std::size_t end = pem.find(kEnd); end != std::string_view::npos; end = pem.find(kEnd)) {
+        if (const std::size_t begin = pem.rfind(kBegin, end); begin != std::string_view::npos) {
+            blocks += fmt::format("{}{}\n", pem.substr(begin, end - begin), kEnd);
+        }
+        pem.remove_prefix(end + kEnd.size());
+    }
+    return blocks;
+}
+
 std::string jaas_quoted(std::string_view value) {
     std::string quoted = "\"";
     for (const char c : value) {

@@ -68,6 +68,8 @@ Result<std::string> key_store_in(const Secrets& secrets, const api::ListenerCert
 Result<std::string> trusted_in(const Secrets& secrets, const std::string& name,
                                std::string_view entry);
 
+// The PEM blocks of certificates, without any key or other text between them.
+std::string certificates_in(std::string_view pem);
 // The value of a JAAS option, in quotes.
 std::string jaas_quoted(std::string_view value);
 // The sasl.jaas.config of a client. type: one of api::is_password_login.

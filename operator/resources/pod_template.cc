@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "lib/base/collections.h"
 #include "lib/base/json.h"
 #include "lib/base/json_path.h"
 #include "operator/api/names.h"
@@ -20,8 +21,8 @@ namespace {
 using nlohmann::json;
 
 // hostPath would open the machine to the pod, and projected the token of a service account.
-constexpr std::array kVolumeSources{"secret", "configMap", "emptyDir", "persistentVolumeClaim",
-                                    "csi",    "image"};
+constexpr std::array kVolumeSources{"secret", "configMap", "emptyDir",   "persistentVolumeClaim",
+                                    "csi",    "image",     "downwardAPI"};
 constexpr std::array kProbeTimings{"initialDelaySeconds", "periodSeconds", "timeoutSeconds",
                                    "failureThreshold", "successThreshold"};
 constexpr auto kOwnDirectories = std::to_array<std::string_view>(
@@ -47,6 +48,15 @@ bool is_unprivileged(const std::string& key, const json& value) {
     return key == "runAsUser" || key == "runAsGroup" || key == "runAsNonRoot" ||
            key == "seccompProfile" || key == "seLinuxOptions" || key == "appArmorProfile" ||
            key == "readOnlyRootFilesystem";
+}
+
+// Whether a kubelet would refuse a container with this security context in a pod with that one.
+bool is_forbidden_root(const json& own, const json& of_pod) {
+    json context = {{"runAsNonRoot", value_at(of_pod, {"runAsUser"}) != json(0)}};
+    for (const json* given : {&of_pod, &own}) {
+        context.merge_patch(given->is_object() ? *given : json::object());
+    }
+    return context["runAsNonRoot"] == json(true) && context["runAsUser"] == json(0);
 }
 
 std::string privilege_problem(const json& container) {
@@ -77,6 +87,10 @@ class TemplateScreen {
         : x_pod(pod), x_operator_secret(secret), x_own_variable(variable) {}
 
     std::string run(const std::set<std::string>& data_volumes) {
+        if (is_forbidden_root({}, value_of("securityContext"))) {
+            report("securityContext", "has runAsUser: 0 and runAsNonRoot: true; remove one");
+            x_pod.spec["securityContext"].clear();
+        }
         screen_list("env", "name", &TemplateScreen::variable_problem);
         x_volumes = screen_list("volumes", "name", &TemplateScreen::volume_problem);
         screen_list("volumeMounts", "mountPath", &TemplateScreen::mount_problem);
@@ -99,11 +113,7 @@ class TemplateScreen {
  private:
     using Check = std::string (TemplateScreen::*)(const json&, const std::string&) const;
 
-    json value_of(const char* field) const {
-        const auto found = x_pod.spec.find(field);
-        return found == x_pod.spec.end() || found->second.empty() ? json()
-                                                                  : json_or_null(found->second);
-    }
+    json value_of(const char* field) const { return json_or_null(value_or(x_pod.spec, field, "")); }
 
     void report(std::string_view field, std::string_view problem) {
         if (x_problem.empty()) {
@@ -220,6 +230,11 @@ class TemplateScreen {
         }
         if (text_at(container, {"image"}).empty()) {
             return "needs an image";
+        }
+        if (is_forbidden_root(value_at(container, {"securityContext"}),
+                              value_of("securityContext"))) {
+            return "would run as root despite runAsNonRoot, so no kubelet would start the pod; "
+                   "remove runAsUser: 0, and let the pod's fsGroup make the volumes writable";
         }
         const std::string problem = privilege_problem(container);
         return problem.empty() ? source_problem(container) : problem;

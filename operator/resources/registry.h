@@ -13,6 +13,10 @@ inline constexpr std::string_view kAnnotationAccess = "millrace.dev/access";
 inline constexpr std::int64_t kRegistryPort = 8081;
 // The entry of the registry's Secret with the operator's "user:password".
 inline constexpr std::string_view kOperatorLoginEntry = "operator.login";
+// The entry with the key and the chain of spec.registry.certificate.
+inline constexpr std::string_view kOwnCertificateEntry = "own.pem";
+// The kLabelListener of the registry's route. No listener can have this name.
+inline constexpr const char* kRegistryRoute = "schema-registry";
 
 struct Registry {
     std::string namespace_name;

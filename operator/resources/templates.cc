@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/json.h"
 #include "lib/base/log_levels.h"
 #include "operator/resources/existing_claims.h"
@@ -55,11 +56,7 @@ void append_items(const json& items, json& list) {
 void add_containers(const api::PodTemplate& pod, json& metadata, json& spec) {
     for (const auto& [field, list] :
          {std::pair("initContainers", "initContainers"), {"sidecars", "containers"}}) {
-        const auto found = pod.spec.find(field);
-        if (found == pod.spec.end() || found->second.empty()) {
-            continue;
-        }
-        for (json container : json_or_null(found->second)) {
+        for (json container : json_or_null(value_or(pod.spec, field, ""))) {
             container["securityContext"]["allowPrivilegeEscalation"] = false;
             container["securityContext"]["capabilities"]["drop"] = json::array({"ALL"});
             container.emplace("terminationMessagePolicy", "FallbackToLogsOnError");

@@ -119,7 +119,7 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
     }
 
     // Reads the cluster's pools, nodes, pods, Services and ensemble from the informer caches.
-    void observe() {
+    void run() {
         const Caches& caches = x_world.caches;
         const api::KafkaCluster& cluster = x_input.cluster;
         x_input.nodes = nodes_of(caches, x_name, resources::Role::broker);
@@ -248,6 +248,10 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
                               if (loaded) {
                                   self->x_input.known.key_replacement = loaded->key_replacement;
                                   self->x_input.console.listener_trust = loaded->listener_trust;
+                                  if (const auto& store = loaded->registry_store; !store) {
+                                      self->x_input.registry.certificate_problem =
+                                          store.error().message;
+                                  }
                                   self->x_certificates = std::move(*loaded);
                                   self->choose_keys();
                               } else if (is_stale_read(loaded.error())) {
@@ -587,12 +591,7 @@ void run_cluster_pass(World& world, const ObjectName& name, PassDone done) {
         settle_absence(world, name, std::move(done));
         return;
     }
-    Result<api::KafkaCluster> cluster = read_resource<api::KafkaCluster>(object);
-    if (!cluster) {
-        done({fail(cluster.error()), {}});
-        return;
-    }
-    std::make_shared<ClusterPass>(world, object, std::move(*cluster), std::move(done))->observe();
+    start_pass<api::KafkaCluster, ClusterPass>(world, object, std::move(done));
 }
 
 }  // namespace millrace::kube_operator::server

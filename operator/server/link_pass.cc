@@ -1,5 +1,6 @@
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/kafka/admin/link_admin.h"
 #include "operator/clients/link_settings.h"
@@ -150,8 +151,7 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
             x_input.unobserved = reconcile::link_failure(links.error());
             return;
         }
-        const auto found = std::ranges::find(*links, x_name.name, &reconcile::ObservedLink::name);
-        if (found != links->end()) {
+        if (const auto* found = find_by(*links, x_name.name, &reconcile::ObservedLink::name)) {
             x_input.observed = *found;
         }
     }
@@ -174,11 +174,32 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
         }
     }
 
+    void keep_selection(const reconcile::ObservedLink& link) {
+        namespace names = kafka::link_setting;
+        for (const std::string_view name :
+             {names::kTopics, names::kExcludedTopics, names::kSchemas}) {
+            x_settings.erase(std::string(name));
+            if (const std::string value = reconcile::setting_of(link, name); !value.empty()) {
+                x_settings.emplace(name, value);
+            }
+        }
+    }
+
     void send(const reconcile::LinkRequest& wanted) {
+        if (wanted.action == kafka::LinkAction::remove && !wanted.topics.empty()) {
+            x_brokers->remove({wanted.topics}, [self = shared_from_this()](const auto& done) {
+                self->take_answer(done ? Status() : fail(Errc::busy, done.error().message));
+            });
+            return;
+        }
         kafka::AlterLinkRequest request;
         request.name = x_name.name;
         request.action = static_cast<std::int8_t>(wanted.action);
         request.topics = wanted.topics;
+        request.remedy = static_cast<std::int8_t>(wanted.remedy);
+        if (wanted.keeps_selection && x_input.observed) {
+            keep_selection(*x_input.observed);
+        }
         if (wanted.action == kafka::LinkAction::create ||
             wanted.action == kafka::LinkAction::update) {
             for (const auto& [name, value] : x_settings) {
@@ -187,11 +208,13 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
         }
         kafka::alter_link(x_brokers->client(), std::move(request),
                           [self = shared_from_this()](const Result<kafka::LinkChange>& change) {
-                              reconcile::take_link_answer(self->x_input,
-                                                          change ? Status() : fail(change.error()),
-                                                          self->x_plan);
-                              self->finish(change ? kAfterLinkRequest : kAfterLinkRefusal);
+                              self->take_answer(change ? Status() : fail(change.error()));
                           });
+    }
+
+    void take_answer(const Status& answer) {
+        reconcile::take_link_answer(x_input, answer, x_plan);
+        finish(answer ? kAfterLinkRequest : kAfterLinkRefusal);
     }
 
     // The Secrets of users are not watched, so a link that is ready is polled too.
@@ -232,16 +255,7 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
 
 void run_link_pass(World& world, const ObjectName& name, PassDone done) {
     const kube::JsonPtr object = world.caches.find("ClusterLink", name);
-    if (!object) {
-        done({});
-        return;
-    }
-    Result<api::ClusterLink> link = read_resource<api::ClusterLink>(object);
-    if (!link) {
-        done({fail(link.error()), {}});
-        return;
-    }
-    std::make_shared<LinkPass>(world, object, std::move(*link), std::move(done))->run();
+    start_pass<api::ClusterLink, LinkPass>(world, object, std::move(done));
 }
 
 }  // namespace millrace::kube_operator::server

@@ -37,13 +37,7 @@ bool has_let_go(const nlohmann::json& resource) {
 }  // namespace
 
 std::vector<api::BrokerPool> pools_of(const Caches& caches, const kube::ObjectName& cluster) {
-    std::vector<api::BrokerPool> pools;
-    for (const kube::JsonPtr& object : caches.referring("BrokerPool", cluster)) {
-        if (Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(object)) {
-            pools.push_back(std::move(*pool));
-        }
-    }
-    return pools;
+    return read_resources<api::BrokerPool>(caches.referring("BrokerPool", cluster));
 }
 
 std::string name_proof(const OwnKey& key, const nlohmann::json& resource) {

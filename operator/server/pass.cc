@@ -86,38 +86,22 @@ void set_finalizer(World& world, std::string_view kind, const api::Metadata& res
 
 std::vector<api::ClusterNode> nodes_of(const Caches& caches, const kube::ObjectName& cluster,
                                        resources::Role role) {
-    std::vector<api::ClusterNode> nodes;
-    for (const kube::JsonPtr& object : caches.referring("ClusterNode", cluster)) {
-        Result<api::ClusterNode> node = read_resource<api::ClusterNode>(object);
-        if (node && node->spec.role == name_of(role)) {
-            nodes.push_back(std::move(*node));
-        }
-    }
+    auto nodes = read_resources<api::ClusterNode>(caches.referring("ClusterNode", cluster));
+    std::erase_if(nodes, [role](const auto& node) { return node.spec.role != name_of(role); });
     return nodes;
 }
 
 std::vector<api::ClusterLink> declared_links(const Caches& caches,
                                              const kube::ObjectName& cluster) {
-    std::vector<api::ClusterLink> links;
-    for (const kube::JsonPtr& object : caches.referring("ClusterLink", cluster)) {
-        if (Result<api::ClusterLink> read = read_resource<api::ClusterLink>(object)) {
-            links.push_back(std::move(*read));
-        }
-    }
-    return links;
+    return read_resources<api::ClusterLink>(caches.referring("ClusterLink", cluster));
 }
 
 std::vector<api::Rebalance> own_rebalances(const Caches& caches, const api::Metadata& owner) {
-    std::vector<api::Rebalance> own;
-    for (const kube::JsonPtr& object : caches.all("Rebalance", owner.namespace_name)) {
-        if (kube::text_at(controller_of(*object), {"uid"}) != owner.uid) {
-            continue;
-        }
-        if (Result<api::Rebalance> read = read_resource<api::Rebalance>(object)) {
-            own.push_back(std::move(*read));
-        }
-    }
-    return own;
+    std::vector<kube::JsonPtr> own = caches.all("Rebalance", owner.namespace_name);
+    std::erase_if(own, [&owner](const kube::JsonPtr& object) {
+        return kube::text_at(controller_of(*object), {"uid"}) != owner.uid;
+    });
+    return read_resources<api::Rebalance>(own);
 }
 
 namespace {

@@ -133,6 +133,18 @@ void look_again(const Caches& caches, const kube::ObjectName& cluster, resources
 std::string budget_blocker(const Caches& caches, const kube::ObjectName& cluster,
                            resources::Role role);
 
+// Runs a Pass over a resource, unless that is gone or cannot be read.
+template <class Resource, class Pass>
+void start_pass(World& world, const kube::JsonPtr& object, PassDone done) {
+    if (!object) {
+        done({});
+    } else if (Result<Resource> read = read_resource<Resource>(object)) {
+        std::make_shared<Pass>(world, object, std::move(*read), std::move(done))->run();
+    } else {
+        done({fail(read.error()), {}});
+    }
+}
+
 // Adds what is to be written when the status differs from what the object shows. An object that is not cached yet is left out:
 // its arrival leads to the next pass.
 template <class Resource, class StatusOf>

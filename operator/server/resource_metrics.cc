@@ -9,6 +9,7 @@
 #include "operator/pki/secrets.h"
 #include "operator/reconcile/model/stop_state.h"
 #include "operator/reconcile/nodes/nodes.h"
+#include "operator/state/registry_reader.h"
 #include "operator/state/resource_reader.h"
 
 namespace millrace::kube_operator::server {
@@ -64,6 +65,15 @@ std::int64_t desired_nodes(const Caches& caches, const nlohmann::json& resource,
     return brokers;
 }
 
+std::int64_t registry_pods(const Caches& caches, const nlohmann::json& cluster, bool serving) {
+    if (reconcile::RegistryView view; serving) {
+        return std::ranges::count_if(read_registry(caches, kube::name_of(cluster), view),
+                                     reconcile::serves);
+    }
+    const bool has_brokers = desired_nodes(caches, cluster, resources::Role::broker) > 0;
+    return has_brokers ? kube::number_at(cluster, {"spec", "registry", "replicas"}) : 0;
+}
+
 // The settings and arguments of a pod, which name every file that its server reads.
 std::string settings_and_arguments(const Caches& caches, const nlohmann::json& pod) {
     const kube::ObjectName name = kube::name_of(pod);
@@ -89,10 +99,10 @@ ResourceMetrics::ResourceMetrics(const Caches& caches, runtime::Metrics& metrics
         [this] { return not_ready(); });
     metrics.family_callback(
         kGauge, "millrace_operator_nodes_desired",
-        "Brokers that the pools of a cluster ask for, or members and observers of an ensemble.",
+        "Brokers of a cluster, members and observers of an ensemble, or registry pods that should run.",
         [this] { return node_counts(false); });
     metrics.family_callback(kGauge, "millrace_operator_nodes_serving",
-                            "Pods of a cluster or an ensemble that are ready.",
+                            "Pods of a cluster, an ensemble or a registry that are ready.",
                             [this] { return node_counts(true); });
     metrics.family_callback(
         kGauge, "millrace_operator_certificate_expiry_timestamp_seconds",
@@ -168,6 +178,11 @@ ResourceMetrics::Samples ResourceMetrics::node_counts(bool serving) const {
                         : desired_nodes(x_caches, *resource, role);
             samples.push_back(
                 {resource_labels(kind_with_nodes(role), name), static_cast<double>(count)});
+            if (kube::flag_at(*resource, {"spec", "registry", "enabled"})) {
+                samples.push_back(
+                    {resource_labels("Registry", name),
+                     static_cast<double>(registry_pods(x_caches, *resource, serving))});
+            }
         }
     }
     return samples;

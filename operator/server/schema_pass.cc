@@ -149,13 +149,7 @@ class SchemaPass : public std::enable_shared_from_this<SchemaPass> {
 
 void run_schema_pass(World& world, const kube::ObjectName& name, PassDone done) {
     const kube::JsonPtr object = world.caches.find("KafkaSchema", name);
-    if (!object) {
-        done({});
-    } else if (Result<api::KafkaSchema> schema = read_resource<api::KafkaSchema>(object)) {
-        std::make_shared<SchemaPass>(world, object, std::move(*schema), std::move(done))->run();
-    } else {
-        done({fail(schema.error()), {}});
-    }
+    start_pass<api::KafkaSchema, SchemaPass>(world, object, std::move(done));
 }
 
 }  // namespace millrace::kube_operator::server

@@ -90,28 +90,22 @@ void delete_marked_rebalance(World& world, const ObjectName& topic, PassDone don
 // One pass over one topic; kept alive by the callbacks under way.
 class TopicPass : public std::enable_shared_from_this<TopicPass> {
  public:
-    TopicPass(World& world, JsonPtr object, PassDone done)
-        : x_world(world), x_object(std::move(object)), x_done(std::move(done)) {}
+    TopicPass(World& world, JsonPtr object, api::KafkaTopic topic, PassDone done)
+        : x_world(world), x_object(std::move(object)), x_done(std::move(done)) {
+        x_input.topic = std::move(topic);
+    }
 
     void run() {
-        Result<api::KafkaTopic> topic = read_resource<api::KafkaTopic>(x_object);
-        if (!topic) {
-            x_done({fail(topic.error()), {}});
-            return;
-        }
-        x_input.topic = std::move(*topic);
         x_input.environment = x_world.environment();
         x_input.name_proof = name_proof(x_world.key, *x_object);
         // A team can create a Rebalance with any name and owner in its own namespace.
         if (cluster_name().name_space == x_input.topic.metadata.namespace_name) {
             x_input.rebalances = own_rebalances(x_world.caches, x_input.topic.metadata);
         }
-        for (const JsonPtr& one : marked_rebalances(x_world.caches, cluster_name().name_space,
-                                                    kube::name_of(*x_object))) {
-            if (Result<api::Rebalance> read = read_resource<api::Rebalance>(one)) {
-                x_input.rebalances.push_back(std::move(*read));
-            }
-        }
+        const auto marked =
+            marked_rebalances(x_world.caches, cluster_name().name_space, kube::name_of(*x_object));
+        std::ranges::move(read_resources<api::Rebalance>(marked),
+                          std::back_inserter(x_input.rebalances));
         if (const ClusterView* view = view_of(x_world, cluster_name())) {
             x_input.cluster = view->cluster;
             x_cluster_object = x_world.caches.find("KafkaCluster", cluster_name());
@@ -155,6 +149,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
                 reconcile::mirroring_of(topic_name(self->x_input.topic), known, declared);
             self->x_input.mirrored_by = mirroring.mirrored_by;
             self->x_input.expected_from = mirroring.expected_from;
+            self->x_input.mirror_stop = mirroring.stop;
             self->take(observed);
         });
     }
@@ -334,7 +329,7 @@ class TopicPass : public std::enable_shared_from_this<TopicPass> {
         }
         // A link that has no resource can end without any change that is watched.
         if (ready != nullptr &&
-            (ready->reason == "Mirrored" || ready->reason == "WaitingForLink")) {
+            (!x_input.mirrored_by.empty() || ready->reason == "WaitingForLink")) {
             return kWhileLinked;
         }
         // What others change is found by the drift pass.
@@ -365,7 +360,7 @@ void run_topic_pass(World& world, const ObjectName& name, PassDone done) {
         delete_marked_rebalance(world, name, std::move(done));
         return;
     }
-    std::make_shared<TopicPass>(world, object, std::move(done))->run();
+    start_pass<api::KafkaTopic, TopicPass>(world, object, std::move(done));
 }
 
 }  // namespace millrace::kube_operator::server

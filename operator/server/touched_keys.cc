@@ -109,7 +109,8 @@ void add_for_link(const Caches& caches, const JsonPtr& before, const JsonPtr& af
     if (is_declared_anew || differs("metadata", "finalizers")) {
         keys.push_back({Subject::link, name});
     }
-    if (!is_declared_anew && !differs("status", "state") && !differs("status", "writableTopics")) {
+    if (!is_declared_anew && !differs("status", "state") && !differs("status", "writableTopics") &&
+        !differs("status", "stoppedPartitionCount")) {
         return;
     }
     const kube::ObjectName cluster{name.name_space,

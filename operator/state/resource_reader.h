@@ -28,6 +28,18 @@ Result<Resource> read_resource(const kube::JsonPtr& object) {
     return resource;
 }
 
+// Leaves out those that cannot be read.
+template <class Resource>
+std::vector<Resource> read_resources(const std::vector<kube::JsonPtr>& objects) {
+    std::vector<Resource> all;
+    for (const kube::JsonPtr& object : objects) {
+        if (Result<Resource> read = read_resource<Resource>(object)) {
+            all.push_back(std::move(*read));
+        }
+    }
+    return all;
+}
+
 // The JSON text of a spec or a status; equal values give equal texts.
 template <class Described>
 std::string text_of(Described described) {

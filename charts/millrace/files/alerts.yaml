@@ -42,7 +42,7 @@ groups:
     annotations:
       summary: "{{ $value }} pods of the {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.millrace_cluster }} do not serve."
   - alert: MillracePodDown
-    expr: up{millrace_role=~".+"} == 0
+    expr: up{millrace_role=~"broker|coordinator|operator"} == 0
     for: 5m
     labels: {severity: warning}
     annotations:
@@ -188,7 +188,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The group {{ $labels.consumergroup }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} makes no progress in {{ $labels.topic }}."
-  # The controller reports links. These four leave out its pod, so that they go on when another broker takes over.
+  # The controller reports links. These five leave out its pod, so that they go on when another broker takes over.
   - alert: MillraceLinkLagging
     expr: max by (namespace, millrace_cluster, link) (millrace_broker_link_topic_lag_seconds{millrace_role="broker"}) > 60
     for: 10m
@@ -208,11 +208,40 @@ groups:
     annotations:
       summary: "{{ $value }} partitions of the link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} have stopped."
   - alert: MillraceLinkCopyingFails
-    expr: max by (namespace, millrace_cluster, link, kind) (millrace_broker_link_problems{millrace_role="broker"}) > 0
+    expr: max by (namespace, millrace_cluster, link, kind) (millrace_broker_link_problems{millrace_role="broker",kind!="differences"}) > 0
     for: 10m
     labels: {severity: warning}
     annotations:
       summary: "The link {{ $labels.link }} of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has a problem of the kind {{ $labels.kind }}."
+  - alert: MillraceLinkWritesAtSource
+    expr: max by (namespace, millrace_cluster, link, topic) (millrace_broker_link_topic_late_records{millrace_role="broker",state="promoted"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $value }} records of {{ $labels.topic }} went to the old site after its promotion in {{ $labels.namespace }}/{{ $labels.millrace_cluster }}."
+  - alert: MillraceRegistryDown
+    expr: |-
+      max by (namespace, millrace_cluster) (label_replace(label_replace(
+        millrace_operator_nodes_desired{millrace_role="operator",kind="Registry"} > 0 and millrace_operator_nodes_serving == 0,
+        "namespace", "$1", "resource_namespace", "(.+)"), "millrace_cluster", "$1", "resource_name", "(.+)"))
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "No pod of the schema registry of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} serves."
+  - alert: MillraceRegistryTopicUnsafe
+    expr: min by (namespace, millrace_cluster) (millrace_registry_topic_healthy{millrace_role="registry"}) == 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "The topic with the schemas of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} is unreadable, deleted or not compacted."
+  - alert: MillraceRegistryFails
+    expr: |-
+      max by (namespace, millrace_cluster) (millrace_registry_writer_missing{millrace_role="registry"}) > 0
+      or sum by (namespace, millrace_cluster) (rate(millrace_registry_requests_total{millrace_role="registry",status=~"5.."}[5m])) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The schema registry of {{ $labels.namespace }}/{{ $labels.millrace_cluster }} has no writer, or fails requests."
   # The next three leave out the pod, so that they go on when a partition gets another leader.
   - alert: MillraceUploadsBehind
     expr: max by (namespace, millrace_cluster, topic) (millrace_broker_tier_max_lag_segments{millrace_role="broker",topic!=""}) > 2

@@ -29,6 +29,15 @@ spec:
     - {targetLabel: strimzi_io_cluster, sourceLabels: [millrace_cluster]}
     - {targetLabel: strimzi_io_kind, replacement: Kafka}
     - {targetLabel: strimzi_io_name, sourceLabels: [millrace_role, millrace_cluster], regex: "broker;(.+)", replacement: "${1}-kafka"}
+  # Prometheus calls pods by address and sends no credentials, so it verifies no certificate.
+  - port: registry
+    interval: {{ $values.interval }}
+    tlsConfig: {insecureSkipVerify: true}
+    relabelings:
+    - {targetLabel: __scheme__, sourceLabels: [__meta_kubernetes_pod_annotation_millrace_dev_access], regex: "(https?),.*"}
+    - {targetLabel: job, replacement: {{ include "millrace.job" . }}}
+    - {targetLabel: millrace_cluster, sourceLabels: [__meta_kubernetes_pod_label_millrace_dev_registry]}
+    - {targetLabel: millrace_role, replacement: registry}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -195,12 +195,6 @@ Result<json> import_oauth(const Source& authentication, const Source& templates)
                                 authentication["listenerConfig"]["connections.max.reauth.ms"]}) {
         limit.drop("set connections.max.reauth.ms in config, where it applies to all listeners");
     }
-    if (!made.contains("trustedCertificate") &&
-        kube::text_at(made, {"jwksEndpointUri"}).starts_with("https://")) {
-        authentication.lose(
-            kLockOut,
-            "the image trusts no CA; name the CA of jwksEndpointUri in trustedCertificate");
-    }
     return made;
 }
 

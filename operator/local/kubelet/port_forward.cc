@@ -16,7 +16,7 @@ using kube::value_at;
 constexpr Duration kConnectTime = 2s;
 // After one side has ended, the other has so long to read the rest.
 constexpr Duration kLingerMax = 30s;
-constexpr runtime::StreamLimits kForwardLimits{.output_bytes_high = 128 << 10};
+const runtime::StreamLimits kForwardLimits{.output_bytes_high = 128 << 10};
 
 bool is_ready(const Json& pod) {
     const Json& conditions = value_at(pod, {"status", "conditions"});

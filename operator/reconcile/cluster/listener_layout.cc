@@ -127,16 +127,6 @@ void add_login_settings(const ListenerSpec& listener, std::map<std::string, std:
     }
 }
 
-std::string super_users(const api::KafkaCluster& cluster, std::string_view more) {
-    std::string users =
-        fmt::format("User:CN={0},O={2};User:CN={1},O={2}", broker_common_name(cluster),
-                    operator_common_name(cluster), kOrganization);
-    for (const std::string& user : cluster.spec.security.super_users) {
-        users += (user.starts_with("User:") ? ";" : ";User:") + user;
-    }
-    return more.empty() ? users : fmt::format("{};{}", users, more);
-}
-
 }  // namespace
 
 std::string broker_common_name(const api::KafkaCluster& cluster) {
@@ -182,6 +172,16 @@ ListenerLayout listener_layout(const ClusterInput& input) {
         }
     }
     return layout;
+}
+
+std::string super_users(const api::KafkaCluster& cluster, std::string_view more) {
+    std::string users =
+        fmt::format("User:CN={0},O={2};User:CN={1},O={2}", broker_common_name(cluster),
+                    operator_common_name(cluster), kOrganization);
+    for (const std::string& user : cluster.spec.security.super_users) {
+        users += (user.starts_with("User:") ? ";" : ";User:") + user;
+    }
+    return more.empty() ? users : fmt::format("{};{}", users, more);
 }
 
 std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cluster,

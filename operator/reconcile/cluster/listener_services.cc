@@ -11,6 +11,7 @@
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/nodes/network.h"
+#include "operator/resources/registry.h"
 #include "operator/resources/routes.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -62,16 +63,24 @@ const api::BrokerAddress& overrides_of(const ListenerSpec& listener, const Node&
     return found == listener.brokers.end() ? kNone : *found;
 }
 
+bool has_registry_route(const api::RegistrySpec& registry, std::string_view kind) {
+    return registry.is_wanted() && resources::route_kind(registry.route_type) == kind;
+}
+
 bool needs_kind(const api::KafkaCluster& cluster, std::string_view kind) {
-    return std::ranges::any_of(cluster.spec.listeners, [kind](const ListenerSpec& listener) {
-        return resources::route_kind(listener.type) == kind;
-    });
+    return has_registry_route(cluster.spec.registry, kind) ||
+           std::ranges::any_of(cluster.spec.listeners, [kind](const ListenerSpec& listener) {
+               return resources::route_kind(listener.type) == kind;
+           });
 }
 
 // Whether a Service, or a route of this kind, still belongs to a listener and to one of the nodes.
 // A broker keeps its address while it has a ClusterNode, even if its pool cannot be planned.
 bool is_in_use(const ClusterInput& input, const std::vector<const Node*>& nodes,
                std::string_view kind, const std::string& name, const ServiceView& view) {
+    if (view.listener == resources::kRegistryRoute) {
+        return has_registry_route(input.cluster.spec.registry, kind);
+    }
     const std::vector<ListenerSpec>& listeners = input.cluster.spec.listeners;
     const auto listener = std::ranges::find(listeners, view.listener, &ListenerSpec::name);
     if (listener == listeners.end() || listener->type == "internal" ||
@@ -90,12 +99,7 @@ bool is_in_use(const ClusterInput& input, const std::vector<const Node*>& nodes,
 
 void apply_service(const ClusterInput& input, const ServiceSpec& service, ClusterPlan& plan) {
     plan.actions.emplace_back(ApplyObject{resources::service(service)});
-    if (const std::optional<resources::RouteSpec>& route = service.exposure->route) {
-        const auto found = input.routes.find(route->kind);
-        if (found != input.routes.end() && found->second.problem.empty()) {
-            plan.routes.push_back(resources::route(service, found->second.api_version));
-        }
-    }
+    plan_route(input, service, plan);
 }
 
 // A kind stays in the status until its last object is known to be gone.
@@ -215,6 +219,15 @@ ServiceSpec broker_service(const api::KafkaCluster& cluster, const ListenerSpec&
         exposure.route->metadata = filled(listener.routes.brokers, node, own.metadata);
     }
     return service;
+}
+
+void plan_route(const ClusterInput& input, const ServiceSpec& service, ClusterPlan& plan) {
+    if (const std::optional<resources::RouteSpec>& route = service.exposure->route) {
+        const auto found = input.routes.find(route->kind);
+        if (found != input.routes.end() && found->second.problem.empty()) {
+            plan.routes.push_back(resources::route(service, found->second.api_version));
+        }
+    }
 }
 
 std::set<std::string> route_kinds(const api::KafkaCluster& cluster) {

@@ -30,5 +30,8 @@ void plan_listener_services(const ClusterInput& input,
 // The condition NetworkWarning, if there is a reason for it.
 std::optional<api::Condition> listener_warning(const ClusterInput& input,
                                                const std::vector<const resources::Node*>& nodes);
+// Adds the route to a Service, if it has one and the kind is available.
+void plan_route(const ClusterInput& input, const resources::ServiceSpec& service,
+                ClusterPlan& plan);
 
 }  // namespace millrace::kube_operator::reconcile

@@ -134,7 +134,7 @@ std::vector<resources::Ingress> policy_rules(const ClusterInput& input,
     }
     std::vector<resources::Ingress> rules{
         {.ports = {{"admin", resources::kBrokerAdminPort}}, .admits_mesh = false}};
-    const auto login = registry_login_listener(input.cluster.spec).value_or(std::nullopt);
+    const auto login = registry_login_listener(input.cluster).value_or(std::nullopt);
     for (const ListenerSpec& listener : layout.listeners) {
         resources::Ingress rule{.ports = {{listener.name, listener.port}}};
         if (is_between_brokers(listener)) {

@@ -35,6 +35,8 @@ struct ListenerLayout {
 };
 ListenerLayout listener_layout(const ClusterInput& input);
 
+// The value of super.users. more: that of spec.config.
+std::string super_users(const api::KafkaCluster& cluster, std::string_view more);
 // The settings that give the listeners their protocols, stores and logins, and those of the authorizer. more_super_users: a value of
 // super.users that holds too.
 std::map<std::string, std::string> listener_settings(const api::KafkaCluster& cluster,

@@ -88,6 +88,13 @@ void add_directory_provider(std::map<std::string, std::string>& properties) {
         "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 }
 
+void add_user_key(const std::string& prefix, std::map<std::string, std::string>& properties) {
+    add_directory_provider(properties);
+    properties[prefix + "ssl.keystore.type"] = "PKCS12";
+    properties[prefix + "ssl.keystore.location"] = fmt::format("{}/user.p12", kConsoleUserPath);
+    properties[prefix + "ssl.keystore.password"] = user_entry("user.password");
+}
+
 void connect_to_brokers(const ClusterInput& input, const api::ListenerSpec& listener,
                         resources::Console& console) {
     const bool has_password = api::is_password_login(listener.authentication);
@@ -113,22 +120,24 @@ void connect_to_brokers(const ClusterInput& input, const api::ListenerSpec& list
         properties["sasl.mechanism"] = upper_case(listener.authentication);
         properties["sasl.jaas.config"] = user_entry("sasl.jaas.config");
     } else if (!listener.authentication.empty()) {
-        properties["ssl.keystore.type"] = "PKCS12";
-        properties["ssl.keystore.location"] = fmt::format("{}/user.p12", kConsoleUserPath);
-        properties["ssl.keystore.password"] = user_entry("user.password");
+        add_user_key("", properties);
     }
     add_console_option(console, "bootstrap-server", console_bootstrap(input, listener));
     add_console_file(console, "command-config", "client.properties",
                      resources::properties_text(properties));
 }
 
-// A console whose user has no password cannot log in to the registry, and goes without it.
+// A console whose user has no login that the registry accepts goes without it.
 void connect_to_registry(const ClusterInput& input, const api::ListenerSpec& listener,
                          resources::Console& console) {
     const api::KafkaClusterSpec& spec = input.cluster.spec;
-    const auto login = registry_login_listener(spec);
-    if (!spec.registry.is_wanted() || !login ||
-        (login->has_value() && !api::is_password_login(listener.authentication))) {
+    const auto login = registry_login_listener(input.cluster);
+    const auto asked = login.value_or(std::nullopt);
+    const bool has_password = asked && api::is_password_login(asked->authentication) &&
+                              api::is_password_login(listener.authentication);
+    const bool has_key =
+        listener.authentication == "tls" && takes_client_certificates(input.cluster);
+    if (!spec.registry.is_wanted() || !login || (asked && !has_password && !has_key)) {
         return;
     }
     add_console_option(console, "registry", registry_url(input));
@@ -139,7 +148,9 @@ void connect_to_registry(const ClusterInput& input, const api::ListenerSpec& lis
     std::map<std::string, std::string> properties{
         {"schema.registry.ssl.truststore.type", "PEM"},
         {"schema.registry.ssl.truststore.location", fmt::format("{}/ca.crt", kConsoleTrustPath)}};
-    if (login->has_value()) {
+    if (has_key) {
+        add_user_key("schema.registry.", properties);
+    } else if (has_password) {
         add_directory_provider(properties);
         properties["basic.auth.credentials.source"] = "USER_INFO";
         properties["basic.auth.user.info"] = spec.console.user + ":" + user_entry("password");
@@ -296,19 +307,18 @@ resources::Ingress console_ingress(std::string_view cluster, const resources::Po
 void plan_console(const ClusterInput& input, const std::string& connect, ClusterPlan& plan) {
     const ConsoleView& present = input.console;
     std::optional<api::Condition> outcome;
-    bool runs = false;
-    bool has_service = false;
-    if (input.cluster.spec.console.enabled && !input.nodes.empty()) {
+    // With an invalid spec it stays as it is.
+    const bool runs = input.cluster.spec.console.enabled && !input.nodes.empty();
+    const bool has_service = runs && !input.cluster.spec.console.login_secret.empty();
+    if (runs) {
         // The condition Ready has the reason. A console that runs is left as it is.
         if (lacks_listener_trust(input)) {
             return;
         }
         const auto console = wanted_console(input, connect, plan.status.image);
-        runs = console.has_value();
-        has_service = runs && console->has_service;
-        outcome =
-            runs ? run_console(*console, present, plan.actions)
-                 : condition(kConsoleCondition, false, "ConsoleInvalid", console.error().message);
+        outcome = console ? run_console(*console, present, plan.actions)
+                          : condition(kConsoleCondition, false, "ConsoleInvalid",
+                                      console.error().message);
     }
     const auto remove = [&](const char* kind, const std::string& uid, bool stays) {
         if (!stays && !uid.empty()) {

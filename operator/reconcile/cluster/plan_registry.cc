@@ -10,12 +10,12 @@
 #include "lib/base/text.h"
 #include "operator/api/password_logins.h"
 #include "operator/reconcile/cluster/inner_tls.h"
+#include "operator/reconcile/cluster/listener_services.h"
 #include "operator/reconcile/cluster/listeners.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/nodes/network.h"
 #include "operator/reconcile/nodes/nodes.h"
-#include "operator/resources/companion.h"
 #include "operator/resources/registry.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -30,9 +30,12 @@ resources::ServiceSpec registry_service(const api::Metadata& cluster) {
             .namespace_name = cluster.namespace_name};
 }
 
+// Pods that a new spec could not replace keep their scheme.
 std::string registry_url_at(const ClusterInput& input, const std::string& host) {
-    return (has_registry_tls(input.cluster.spec) ? "https://" : "http://") +
-           host_and_port(host, resources::kRegistryPort);
+    const auto& running = input.registry.access;
+    const bool has_tls = running.empty() ? has_registry_tls(input.cluster.spec)
+                                         : running.begin()->second.starts_with("https");
+    return (has_tls ? "https://" : "http://") + host_and_port(host, resources::kRegistryPort);
 }
 
 bool restricts_access(const api::KafkaClusterSpec& spec) {
@@ -40,6 +43,12 @@ bool restricts_access(const api::KafkaClusterSpec& spec) {
            std::ranges::any_of(spec.listeners, [](const api::ListenerSpec& one) {
                return !one.authentication.empty();
            });
+}
+
+// Whether a client without a login can write the registry's topic anyway.
+bool has_open_listener(const api::KafkaClusterSpec& spec) {
+    return spec.security.authorization.empty() &&
+           std::ranges::count(listeners_of(spec), "", &api::ListenerSpec::authentication) > 0;
 }
 
 std::string registry_secret_file(std::string_view entry) {
@@ -99,8 +108,8 @@ std::string login_server(const ClusterInput& input, const api::ListenerSpec& lis
     return shown == nullptr ? "" : shown->bootstrap;
 }
 
-void require_logins(const ClusterInput& input, const api::ListenerSpec& listener,
-                    Registry& registry) {
+void check_logins_at(const ClusterInput& input, const api::ListenerSpec& listener,
+                     Registry& registry) {
     std::map<std::string, std::string> properties{{"security.protocol", "PLAINTEXT"}};
     if (listener.tls) {
         properties = {{"security.protocol", "SSL"},
@@ -112,12 +121,26 @@ void require_logins(const ClusterInput& input, const api::ListenerSpec& listener
         properties["ssl.truststore.location"] =
             fmt::format("{}/listener.crt", resources::kConfigPath);
     }
-    registry.has_logins = true;
     registry.files["login.properties"] = resources::properties_text(properties);
-    add_registry_option(registry, "login-mechanism", upper_case(listener.authentication));
+    add_registry_option(
+        registry, "login-mechanism",
+        listener.authentication == "oauth" ? "OAUTHBEARER" : upper_case(listener.authentication));
     add_registry_option(registry, "login-server", login_server(input, listener));
     add_registry_option(registry, "login-config",
                         fmt::format("{}/login.properties", resources::kConfigPath));
+}
+
+void require_logins(const ClusterInput& input, const api::ListenerSpec& listener,
+                    Registry& registry) {
+    registry.has_logins = true;
+    if (listener.authentication != "tls") {
+        check_logins_at(input, listener, registry);
+    }
+    if (takes_client_certificates(input.cluster)) {
+        const std::string more = value_or(input.cluster.spec.config, "super.users", "");
+        add_registry_option(registry, "tls-client-ca", registry_secret_file(kClientsCaEntry));
+        add_registry_option(registry, "super-users", super_users(input.cluster, more));
+    }
     add_registry_option(registry, "admin-login-file",
                         registry_secret_file(resources::kOperatorLoginEntry));
 }
@@ -135,16 +158,18 @@ Registry wanted_registry(const ClusterInput& input, const std::string& image) {
                       .has_tls = has_registry_tls(input.cluster.spec)};
     if (!input.pools.empty()) {
         registry.broker_resources = input.pools.front().spec.resources;
-        resources::inherit_template(input.pools.front().spec.pod, registry.pod);
     }
     connect_registry(input, registry);
     add_registry_option(registry, "listen", resources::kAnyAddress);
     if (registry.has_tls) {
-        add_registry_option(registry, "tls-certificate", registry_secret_file(kKeyStoreEntry));
+        // The two files form one key store, from which a client's host name chooses a key.
+        const std::string_view second =
+            spec.certificate.secret.empty() ? kKeyStoreEntry : resources::kOwnCertificateEntry;
+        add_registry_option(registry, "tls-certificate", registry_secret_file(second));
         add_registry_option(registry, "tls-key", registry_secret_file(kKeyStoreEntry));
         add_registry_option(registry, "tls-ca", registry_secret_file(kClusterCaEntry));
     }
-    const auto login = registry_login_listener(input.cluster.spec);
+    const auto login = registry_login_listener(input.cluster);
     if (const auto listener = login.value_or(std::nullopt)) {
         require_logins(input, *listener, registry);
     } else if (login) {
@@ -161,8 +186,24 @@ Registry wanted_registry(const ClusterInput& input, const std::string& image) {
 // What a person has to change in the spec; empty: nothing.
 std::string registry_fault(const ClusterInput& input) {
     const api::KafkaCluster& cluster = input.cluster;
-    if (const auto login = registry_login_listener(cluster.spec); !login) {
+    const api::RegistrySpec& spec = cluster.spec.registry;
+    const auto login = registry_login_listener(cluster);
+    if (!login) {
         return login.error().message;
+    }
+    if (!has_registry_tls(cluster.spec) &&
+        !(spec.certificate.secret.empty() && spec.alternative_names.empty() &&
+          spec.route_type.empty())) {
+        return "certificate, alternativeNames and route of spec.registry need HTTPS; add a "
+               "listener with TLS, and remove spec.registry.plaintext";
+    }
+    if (!*login && !spec.allows_anonymous && !spec.route_type.empty()) {
+        return "spec.registry.route needs a listener with authentication, or allowAnonymous";
+    }
+    if (takes_client_certificates(cluster) &&
+        (!*login || cluster.spec.config.contains("ssl.principal.mapping.rules"))) {
+        return "the registry accepts client certificates only with a listener that has "
+               "authentication, and without allowAnonymous and ssl.principal.mapping.rules";
     }
     for (const api::BrokerPool& pool : input.pools) {
         if (pool.metadata.name == "registry") {
@@ -187,7 +228,10 @@ std::string registry_wait(const ClusterInput& input, const Registry& registry) {
         (registry.secret_version.empty() || !input.certificates_problem.empty())) {
         return "its certificate";
     }
-    if (const auto login = registry_login_listener(input.cluster.spec).value_or(std::nullopt)) {
+    if (!input.registry.certificate_problem.empty()) {
+        return "spec.registry.certificate: " + input.registry.certificate_problem;
+    }
+    if (const auto login = registry_login_listener(input.cluster).value_or(std::nullopt)) {
         const auto offers = [port = resources::Port{login->name, login->port}](const PodView& pod) {
             return std::ranges::count(pod.ports, port) > 0;
         };
@@ -209,8 +253,8 @@ void remove_registry_pod(const PodView& pod, WallTime now, std::vector<Action>& 
     }
 }
 
-// Deletes the pods that must go whatever else is wrong, such as one that asks for no login on a
-// cluster that has got authentication. Returns the others.
+// Deletes the pods that must go, and returns the others. While no successor can be created, a pod
+// with other access goes only if it is the last way into the cluster without a login.
 std::vector<PodView> weed_registry_pods(const ClusterInput& input, const Registry& registry,
                                         std::vector<Action>& actions) {
     constexpr std::int64_t kShortestLifeMillis = 10'000;
@@ -219,10 +263,13 @@ std::vector<PodView> weed_registry_pods(const ClusterInput& input, const Registr
     for (std::int64_t index = 0; index < registry.replicas; ++index) {
         names.insert(resources::registry_pod_name(registry.owner.name, index));
     }
+    const bool can_create = registry_fault(input).empty() && registry_wait(input, registry).empty();
+    const bool must_close = registry.has_logins && !has_open_listener(input.cluster.spec);
     std::vector<PodView> kept;
     for (const PodView& pod : input.registry_pods) {
+        const std::string access = value_or(input.registry.access, pod.name, "");
         if (pod.deleting || !names.contains(pod.name) ||
-            value_or(input.registry.access, pod.name, "") != registry.access() ||
+            (can_create ? access != registry.access() : must_close && !access.ends_with("login")) ||
             (ended(pod) && now.millis - pod.created.millis >= kShortestLifeMillis)) {
             remove_registry_pod(pod, now, actions);
         } else {
@@ -264,11 +311,23 @@ api::Condition run_registry(const ClusterInput& input, const Registry& registry,
     }
     return condition(kRegistryCondition, true, "RegistryServing",
                      fmt::format("{0} of {0} replicas serve {1}", serving,
-                                 registry.has_logins ? "callers with a password" : "all callers"));
+                                 registry.has_logins ? "callers who log in" : "all callers"));
+}
+
+void plan_registry_route(const ClusterInput& input, ClusterPlan& plan) {
+    const api::RegistrySpec& spec = input.cluster.spec.registry;
+    resources::ServiceSpec backend =
+        listener_service(input.cluster, {.name = resources::kRegistryRoute,
+                                         .port = resources::kRegistryPort,
+                                         .type = spec.route_type,
+                                         .routes = spec.route});
+    backend.name = resources::registry_name(input.cluster.metadata.name);
+    plan_route(input, backend, plan);
 }
 
 api::Condition build_registry(const ClusterInput& input, const Registry& registry,
-                              const std::vector<PodView>& kept, std::vector<Action>& actions) {
+                              const std::vector<PodView>& kept, ClusterPlan& plan) {
+    std::vector<Action>& actions = plan.actions;
     if (const std::string fault = registry_fault(input); !fault.empty()) {
         return condition(kRegistryCondition, false, "RegistryInvalid", fault);
     }
@@ -287,6 +346,9 @@ api::Condition build_registry(const ClusterInput& input, const Registry& registr
     for (std::string& object : resources::registry_objects(registry)) {
         actions.emplace_back(ApplyObject{std::move(object), name});
     }
+    plan_registry_route(input, plan);
+    const auto login = registry_login_listener(input.cluster).value_or(std::nullopt);
+    plan.status.registry.listener = login ? login->name : "";
     return run_registry(input, registry, kept, actions);
 }
 
@@ -306,30 +368,33 @@ std::string shown_registry_url(const ClusterInput& input, const std::vector<PodV
 
 }  // namespace
 
-Result<std::optional<api::ListenerSpec>> registry_login_listener(
-    const api::KafkaClusterSpec& spec) {
-    const std::string& named = spec.registry.listener;
-    if (spec.registry.allows_anonymous) {
-        return std::optional<api::ListenerSpec>();
+Result<std::optional<api::ListenerSpec>> registry_login_listener(const api::KafkaCluster& cluster) {
+    const std::string& named = cluster.spec.registry.listener;
+    std::optional<api::ListenerSpec> chosen;
+    if (cluster.spec.registry.allows_anonymous) {
+        return chosen;
     }
-    for (const api::ListenerSpec& listener : spec.listeners) {
-        if (api::is_password_login(listener.authentication) &&
+    // A new listener with passwords does not displace tokens or certificates that are in use.
+    const auto rank = [&in_use = cluster.status.registry.listener](const api::ListenerSpec& one) {
+        return api::is_password_login(one.authentication) ? 1 : one.name == in_use ? 2 : 0;
+    };
+    for (const api::ListenerSpec& listener : cluster.spec.listeners) {
+        if (!listener.authentication.empty() && (!chosen || rank(listener) > rank(*chosen)) &&
             (named.empty() ? listener.type == "internal" : listener.name == named)) {
-            return std::optional(listener);
+            chosen = listener;
         }
     }
-    if (!named.empty()) {
+    if (!chosen && (!named.empty() || restricts_access(cluster.spec))) {
         return fail(Errc::not_found,
-                    "spec.registry.listener must name a listener with SCRAM or PLAIN");
+                    "the registry has no listener whose logins it could use; name one with "
+                    "authentication in spec.registry.listener, or set allowAnonymous there");
     }
-    if (restricts_access(spec)) {
-        return fail(
-            Errc::unsupported,
-            "the cluster restricts access, but has no internal listener with SCRAM or PLAIN "
-            "at which the registry could check passwords; add one, name another in "
-            "spec.registry.listener, or set spec.registry.allowAnonymous");
-    }
-    return std::optional<api::ListenerSpec>();
+    return chosen;
+}
+
+bool takes_client_certificates(const api::KafkaCluster& cluster) {
+    const auto login = registry_login_listener(cluster).value_or(std::nullopt);
+    return cluster.spec.registry.takes_certificates || (login && login->authentication == "tls");
 }
 
 bool has_registry_tls(const api::KafkaClusterSpec& spec) {
@@ -350,6 +415,11 @@ std::set<std::string> registry_names(const ClusterInput& input) {
     std::set<std::string> names =
         service_names(registry_service(cluster), {}, input.environment.network);
     names.insert(resources::registry_pod_host("*", cluster.name, cluster.namespace_name));
+    const api::RegistrySpec& spec = input.cluster.spec.registry;
+    names.insert(spec.alternative_names.begin(), spec.alternative_names.end());
+    if (!spec.route_type.empty() && spec.certificate.secret.empty()) {
+        names.insert(spec.route.bootstrap_host);
+    }
     return names;
 }
 
@@ -374,8 +444,9 @@ void plan_registry(const ClusterInput& input, ClusterPlan& plan) {
     const std::vector<PodView> kept = weed_registry_pods(input, registry, plan.actions);
     plan.status.registry = {
         shown_registry_url(input, kept),
-        fmt::format("{}/{}", std::ranges::count_if(kept, serves), registry.replicas)};
-    stamp(plan.status.conditions, build_registry(input, registry, kept, plan.actions),
+        fmt::format("{}/{}", std::ranges::count_if(kept, serves), registry.replicas),
+        input.cluster.status.registry.listener};
+    stamp(plan.status.conditions, build_registry(input, registry, kept, plan),
           input.cluster.metadata.generation, input.environment.now);
 }
 

@@ -8,9 +8,10 @@ namespace millrace::kube_operator::reconcile {
 // The cluster's readiness does not depend on the registry.
 void plan_registry(const ClusterInput& input, ClusterPlan& plan);
 
-// The listener at which the registry checks passwords; none: it asks for no login. Errors: the
+// The listener whose logins the registry asks for; none: it asks for no login. Errors: the
 // cluster has authentication or authorization, and no listener that the registry can use.
-Result<std::optional<api::ListenerSpec>> registry_login_listener(const api::KafkaClusterSpec& spec);
+Result<std::optional<api::ListenerSpec>> registry_login_listener(const api::KafkaCluster& cluster);
+bool takes_client_certificates(const api::KafkaCluster& cluster);
 
 bool has_registry_tls(const api::KafkaClusterSpec& spec);
 // Where other pods reach the registry.

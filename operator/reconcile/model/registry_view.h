@@ -18,6 +18,7 @@ struct RegistryView {
     std::map<std::string, std::string> access;  // resources::kAnnotationAccess, by pod
     std::string secret_version;                 // empty: the Secret does not exist
     std::string template_problem;               // why spec.registry.podTemplate is refused
+    std::string certificate_problem{};          // why spec.registry.certificate cannot be read
 };
 
 }  // namespace millrace::kube_operator::reconcile

@@ -5,6 +5,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
 #include "operator/api/config_field.h"
+#include "operator/resources/companion.h"
 #include "operator/resources/pod_template.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -112,6 +113,9 @@ void screen_specs(ClusterInput& input) {
                                volumes)}) {
             refuse_spec(pool.metadata.name, problem, input.known);
         }
+    }
+    if (!input.pools.empty()) {
+        resources::inherit_template(input.pools.front().spec.pod, input.cluster.spec.registry.pod);
     }
     std::string& problem = input.registry.template_problem;
     problem = template_problem(input.cluster.spec.registry.pod, input.cluster.metadata,

@@ -1,7 +1,10 @@
 #include "operator/reconcile/topics/link_report.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/java/java_pattern.h"
 #include "lib/kafka/link_terms.h"
@@ -22,9 +25,18 @@ std::optional<std::int64_t> known_seconds(std::int64_t millis) {
         [](std::int64_t known) { return (known + kMillisPerSecond - 1) / kMillisPerSecond; });
 }
 
-bool selects_topic(std::string_view pattern, std::string_view topic) {
-    const Result<kafka::JavaPattern> filter = kafka::topic_filter(pattern);
-    return filter && filter->matches(topic).value_or(false);
+bool selects_topic(const api::ClusterLinkSpec& spec, std::string_view topic) {
+    const auto matches = [topic](std::string_view pattern) {
+        const Result<kafka::JavaPattern> filter = kafka::topic_filter(pattern);
+        return filter && filter->matches(topic).value_or(false);
+    };
+    return (matches(spec.topics) || (spec.copies_schemas && topic == kafka::kSchemasTopic)) &&
+           !matches(spec.excluded_topics) && !kafka::is_left_out_by_default(topic, spec.topics);
+}
+
+bool may_create(const ObservedLink& link, const std::string& topic) {
+    return !is_cut_over(kafka::link_state_of(link.state)) &&
+           std::ranges::count(link.detached_topics, topic) == 0;
 }
 
 void add_stopped_partitions(const ObservedMirror& topic, api::LinkFigures& figures) {
@@ -108,16 +120,26 @@ TopicMirroring mirroring_of(const std::string& topic, std::span<const ObservedLi
         const auto found = std::ranges::find(link.topics, topic, &ObservedMirror::name);
         if (found != link.topics.end() && !is_cut_over(kafka::link_state_of(found->state))) {
             mirroring.mirrored_by = link.name;
-        } else if (found == link.topics.end() && !is_cut_over(kafka::link_state_of(link.state)) &&
-                   selects_topic(setting_of(link, kafka::link_setting::kTopics), topic)) {
+            if (const auto* first =
+                    find_by(found->partitions, true, &ObservedMirror::Partition::is_stopped)) {
+                mirroring.stop = fmt::format("link {} no longer copies partition {}: {:.1000}",
+                                             link.name, first->index, first->problem);
+            }
+        } else if (found == link.topics.end() && may_create(link, topic) &&
+                   selects_topic(
+                       {.topics = setting_of(link, kafka::link_setting::kTopics),
+                        .excluded_topics = setting_of(link, kafka::link_setting::kExcludedTopics),
+                        .copies_schemas = link.copies_schemas},
+                       topic)) {
             mirroring.expected_from = link.name;
         }
     }
-    for (const api::ClusterLink& link : declared) {
-        const auto found = std::ranges::find(observed, link.metadata.name, &ObservedLink::name);
-        const bool has_ended =
-            found != observed.end() && is_cut_over(kafka::link_state_of(found->state));
-        if (!has_ended && !link.metadata.deleting() && selects_topic(link.spec.topics, topic)) {
+    for (api::ClusterLink link : declared) {
+        const ObservedLink* known = find_by(observed, link.metadata.name, &ObservedLink::name);
+        // Older brokers copy the schemas only if the pattern matches them.
+        link.spec.copies_schemas &= known == nullptr || known->copies_schemas;
+        if ((known == nullptr || may_create(*known, topic)) && !link.metadata.deleting() &&
+            selects_topic(link.spec, topic)) {
             mirroring.expected_from = link.metadata.name;
         }
     }

@@ -29,6 +29,7 @@ api::LinkFigures figures_of(const ObservedLink& link);
 struct TopicMirroring {
     std::string mirrored_by;
     std::string expected_from;  // this link creates the topic if the source has it
+    std::string stop{};         // why the mirror no longer follows; empty: it does
 };
 // declared: the cluster's ClusterLinks, of which the brokers may not know yet.
 TopicMirroring mirroring_of(const std::string& topic, std::span<const ObservedLink> observed,

@@ -18,6 +18,8 @@ namespace {
 using kafka::LinkAction;
 namespace link_setting = kafka::link_setting;
 
+constexpr const char* kPartly = "-partly";  // ends a settingsVersion after keeps_selection
+
 kafka::LinkState state_of_mirror(const ObservedMirror* topic) {
     return kafka::link_state_of(topic->state);
 }
@@ -47,10 +49,65 @@ bool has_other_settings(const LinkInput& input) {
                optional_value(wanted, std::string(name)).value_or("");
     };
     return input.settings_version != input.link.status.settings_version ||
-           std::ranges::any_of(
-               std::array{link_setting::kTopics, link_setting::kGroups, link_setting::kAcls,
-                          link_setting::kQuotas, link_setting::kRate},
-               differs);
+           std::ranges::any_of(std::array{link_setting::kTopics, link_setting::kGroups,
+                                          link_setting::kAcls, link_setting::kQuotas,
+                                          link_setting::kRate, link_setting::kExcludedTopics},
+                               differs);
+}
+
+kafka::LinkRemedy tail_remedy(bool sets_aside) {
+    return sets_aside ? kafka::LinkRemedy::set_aside_tail : kafka::LinkRemedy::none;
+}
+
+// A refused choice of topics must not keep new credentials from the topics that are being copied.
+api::Condition plan_update(const LinkInput& input, LinkPlan& plan) {
+    if (input.settings_obstacle) {
+        return *input.settings_obstacle;
+    }
+    const api::ClusterLink& link = input.link;
+    const api::Condition* last = api::find_condition(link.status.conditions, "Ready");
+    if (last != nullptr && last->reason == "LinkRefused" &&
+        last->observed_generation == link.metadata.generation &&
+        link.status.settings_version != input.settings_version + kPartly) {
+        plan.request = {.action = LinkAction::update, .keeps_selection = true};
+        return *last;
+    }
+    const bool is_new = setting_of(*input.observed, link_setting::kTopics) != link.spec.topics;
+    plan.request = {LinkAction::update, "", tail_remedy(is_new && link.spec.sets_aside_tail)};
+    return not_ready("Altering", "the link is being changed");
+}
+
+// Topics that the spec also cuts over are not attached, because they have new records if only the
+// status was lost.
+std::optional<LinkRequest> next_attachment(const LinkInput& input) {
+    const api::ClusterLinkSpec& spec = input.link.spec;
+    for (const api::LinkAttachment& entry : spec.attachments) {
+        const Mirrors own = topics_of(*input.observed, {entry.topics});
+        const auto overlaps = [&](const api::LinkCutOver& other) {
+            return std::ranges::find_first_of(own, topics_of(*input.observed, other)) != own.end();
+        };
+        if (spec.state == api::LinkGoal::mirroring &&
+            std::ranges::none_of(spec.cut_overs, overlaps) &&
+            std::ranges::count(input.link.status.attached, entry.topics) == 0) {
+            return LinkRequest{LinkAction::attach, entry.topics,
+                               tail_remedy(entry.sets_aside_tail)};
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<LinkRequest> next_after_deletion(const api::ClusterLinkSpec& spec,
+                                               const ObservedLink& link) {
+    const ObservedMirror* gone = find_by(link.topics, true, [](const ObservedMirror& topic) {
+        return !topic.source_change.empty() && topic.name != kafka::kSchemasTopic &&
+               !is_failing_over(state_of_mirror(&topic));
+    });
+    const bool deletes = spec.on_source_deletion == "Delete";
+    if (gone == nullptr || spec.state == api::LinkGoal::paused ||
+        (!deletes && spec.on_source_deletion != "Detach")) {
+        return std::nullopt;
+    }
+    return LinkRequest{deletes ? LinkAction::remove : LinkAction::detach, gone->name};
 }
 
 // An entry is carried out once. It must not fail over a later topic, of which nothing is copied.
@@ -120,25 +177,21 @@ std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
 
 api::Condition ended_readiness(const api::ClusterLinkSpec& spec, const ObservedLink& link) {
     const std::string state = link_state_name(link.state);
+    const bool is_promoted = kafka::link_state_of(link.state) == kafka::LinkState::promoted;
     if (spec.state == api::link_goal_of(state) || spec.state == api::LinkGoal::failed_over) {
-        return condition("Ready", true,
-                         kafka::link_state_of(link.state) == kafka::LinkState::promoted
-                             ? "Promoted"
-                             : "FailedOver",
+        return condition("Ready", true, is_promoted ? "Promoted" : "FailedOver",
                          fmt::format("{} topics accept writes", link.topics.size()));
     }
-    return not_ready("LinkEnded",
-                     fmt::format("the link is {}, which cannot be undone; set spec.state to {}",
-                                 link.state, state));
+    return not_ready(
+        "LinkEnded",
+        fmt::format("the link is {}; set spec.state to {}, or use spec.attach", link.state, state));
 }
 
 std::optional<api::Condition> cut_over_progress(const ObservedLink& link) {
     for (const ObservedMirror& topic : link.topics) {
-        if (!is_following(kafka::link_state_of(topic.state)) &&
-            !is_cut_over(kafka::link_state_of(topic.state))) {
-            return not_ready(kafka::link_state_of(topic.state) == kafka::LinkState::promoting
-                                 ? "Promoting"
-                                 : "FailingOver",
+        const kafka::LinkState state = state_of_mirror(&topic);
+        if (!is_following(state) && !is_cut_over(state)) {
+            return not_ready(state == kafka::LinkState::promoting ? "Promoting" : "FailingOver",
                              fmt::format("topic {} is {}{}{:.1000}", topic.name, topic.state,
                                          topic.waiting_for.empty() ? "" : ": ", topic.waiting_for));
         }
@@ -184,9 +237,11 @@ api::Condition link_readiness(const api::ClusterLinkSpec& spec, const ObservedLi
     if (kafka::link_state_of(link.state) == kafka::LinkState::paused) {
         return condition("Ready", true, "LinkPaused", "the link copies nothing, as asked");
     }
-    if (!link.problems.empty()) {
-        const auto& first = link.problems.front();
-        return not_ready("LinkProblem", fmt::format("{}: {:.1000}", first.kind, first.message));
+    for (const auto& one : link.problems) {
+        // Differences are what was changed here on purpose.
+        if (one.kind != "differences") {
+            return not_ready("LinkProblem", fmt::format("{}: {:.1000}", one.kind, one.message));
+        }
     }
     if (link.topics.empty()) {
         return not_ready("NoTopics", "no topic of the source that matches spec.topics is here yet");
@@ -217,7 +272,7 @@ api::Condition plan_absent_link(const LinkInput& input, LinkPlan& plan) {
     if (input.settings_obstacle) {
         return *input.settings_obstacle;
     }
-    plan.request = {LinkAction::create};
+    plan.request = {LinkAction::create, "", tail_remedy(spec.sets_aside_tail)};
     return not_ready("Creating", "the link is being created");
 }
 
@@ -225,7 +280,7 @@ api::Condition plan_absent_link(const LinkInput& input, LinkPlan& plan) {
 api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     const api::ClusterLinkSpec& spec = input.link.spec;
     const ObservedLink& link = *input.observed;
-    if (is_cut_over(kafka::link_state_of(link.state))) {
+    if (is_cut_over(kafka::link_state_of(link.state)) && !next_attachment(input)) {
         return ended_readiness(spec, link);
     }
     if (kafka::link_state_of(link.state) == kafka::LinkState::failing_over) {
@@ -235,12 +290,11 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     plan.request =
         next_failover(input, plan.status).or_else([&] { return next_pause_or_resume(spec, link); });
     if (!plan.request && has_other_settings(input)) {
-        if (input.settings_obstacle) {
-            return *input.settings_obstacle;
-        }
-        plan.request = {LinkAction::update};
+        return plan_update(input, plan);
     }
-    plan.request = plan.request.or_else([&] { return next_promotion(spec, link); });
+    plan.request = plan.request.or_else([&] { return next_after_deletion(spec, link); })
+                       .or_else([&] { return next_promotion(spec, link); })
+                       .or_else([&] { return next_attachment(input); });
     return plan.request ? not_ready("Altering", "the link is being changed")
                         : link_readiness(spec, link, plan.status.figures);
 }
@@ -297,8 +351,11 @@ api::Condition plan_observed_link(const LinkInput& input, LinkPlan& plan) {
     plan.status.source_cluster_id = input.observed->source_cluster_id.substr(0, kClusterIdMax);
     plan.status.figures = figures_of(*input.observed);
     std::erase_if(plan.status.failed_over, [&input](const std::string& pattern) {
-        return std::ranges::count(input.link.spec.cut_overs, pattern, &api::LinkCutOver::topics) ==
-               0;
+        return find_by(input.link.spec.cut_overs, pattern, &api::LinkCutOver::topics) == nullptr;
+    });
+    std::erase_if(plan.status.attached, [&input](const std::string& pattern) {
+        return find_by(input.link.spec.attachments, pattern, &api::LinkAttachment::topics) ==
+               nullptr;
     });
     return input.link.metadata.deleting() ? plan_link_removal(input, plan)
                                           : plan_present_link(input, plan);
@@ -314,9 +371,12 @@ LinkSettings public_link_settings(const api::ClusterLinkSpec& spec) {
     };
     set(link_setting::kSource, source.bootstrap);
     set(link_setting::kTopics, spec.topics);
-    if (!spec.groups.empty()) {
-        set(link_setting::kGroups, spec.groups);
-    }
+    // Defaults are left out, because older brokers refuse the settings that they do not know.
+    set(link_setting::kGroups, spec.groups);
+    set(link_setting::kExcludedTopics, spec.excluded_topics);
+    set(link_setting::kSchemas, spec.copies_schemas ? "" : "false");
+    set(link_setting::kSkipLost, spec.skips_lost ? "true" : "");
+    std::erase_if(settings, [](const auto& setting) { return setting.second.empty(); });
     set(link_setting::kAcls, spec.copies_acls);
     set(link_setting::kQuotas, spec.copies_quotas);
     set(link_setting::kFollowLogStart, spec.follows_log_start);
@@ -330,8 +390,8 @@ LinkSettings public_link_settings(const api::ClusterLinkSpec& spec) {
         }
     }
     const std::string& login = source.login.type;
-    set("security.protocol", fmt::format("{}{}", login.empty() ? "" : "SASL_",
-                                         source.trusted_secret.empty() ? "PLAINTEXT" : "SSL"));
+    set("security.protocol",
+        fmt::format("{}{}", login.empty() ? "" : "SASL_", source.has_tls ? "SSL" : "PLAINTEXT"));
     if (!source.verifies_host_name) {
         set("ssl.endpoint.identification.algorithm", "");
     }
@@ -341,7 +401,7 @@ LinkSettings public_link_settings(const api::ClusterLinkSpec& spec) {
         set("sasl.login.callback.handler.class",
             "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler");
     } else if (!login.empty()) {
-        set("sasl.mechanism", upper_case(login));
+        set("sasl.mechanism", login == "aws-msk-iam" ? "AWS_MSK_IAM" : upper_case(login));
     }
     return settings;
 }
@@ -413,7 +473,10 @@ void take_link_answer(const LinkInput& input, const Status& answer, LinkPlan& pl
         stamp(plan.status.conditions, link_failure(answer.error()), input.link.metadata.generation,
               input.now);
     } else if (request.action == LinkAction::create || request.action == LinkAction::update) {
-        plan.status.settings_version = input.settings_version;
+        plan.status.settings_version =
+            input.settings_version + (request.keeps_selection ? kPartly : "");
+    } else if (request.action == LinkAction::attach) {
+        plan.status.attached.push_back(request.topics);
     } else if (request.action == LinkAction::failover && !request.topics.empty()) {
         plan.status.failed_over.push_back(request.topics);
     }
@@ -425,8 +488,10 @@ api::Condition link_failure(const Error& error) {
                          "the image of the controller has no cluster links; set a newer spec.image "
                          "in the KafkaCluster");
     }
+    const char* hint =
+        error.message.contains("--set-aside-tail") ? " (the field setAsideTail)" : "";
     return not_ready(error.code == Errc::invalid_argument ? "LinkRefused" : "NoAnswer",
-                     fmt::format("{:.2000}", error.message));
+                     fmt::format("{:.2000}{}", error.message, hint));
 }
 
 }  // namespace millrace::kube_operator::reconcile

@@ -39,7 +39,9 @@ struct LinkInput {
 
 struct LinkRequest {
     kafka::LinkAction action{};
-    std::string topics{};  // a pattern; empty: the whole link
+    std::string topics{};  // a pattern; empty: the whole link. With remove: a topic to delete.
+    kafka::LinkRemedy remedy{};
+    bool keeps_selection = false;  // an update of all but the choice of topics, which was refused
 
     bool operator==(const LinkRequest&) const = default;
 };

@@ -92,9 +92,10 @@ class SchemaSteps {
         if (!x_input.expected_from.empty()) {
             return not_ready(
                 "WaitingForLink",
-                fmt::format("link {} has not brought the topic {} yet; if its source has "
-                            "none, take it out of the link's pattern",
-                            x_input.expected_from, api::kSchemasTopic));
+                fmt::format(
+                    "link {} has not brought the topic {} yet; if its source has "
+                    "none, set the link's spec.schemas to false, and keep it out of spec.topics",
+                    x_input.expected_from, api::kSchemasTopic));
         }
         x_plan.status.subject = x_schema.subject();
         const End end = set_level();

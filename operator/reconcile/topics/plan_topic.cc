@@ -14,18 +14,24 @@ namespace millrace::kube_operator::reconcile {
 namespace {
 
 bool has_topic_finalizer(const api::KafkaTopic& topic) {
-    return std::ranges::find(topic.metadata.finalizers, kTopicFinalizer) !=
-           topic.metadata.finalizers.end();
+    return std::ranges::count(topic.metadata.finalizers, kTopicFinalizer) > 0;
 }
 
 std::string policy(const std::string& own, const std::string& of_cluster) {
     return own.empty() ? of_cluster : own;
 }
 
+// A registry that is disabled keeps its topics too.
+bool is_of_registry(const TopicInput& input) {
+    const std::string name = topic_name(input.topic);
+    return input.cluster && input.cluster->spec.registry.is_given &&
+           (name == api::kSchemasTopic || name == api::kSchemaIdsTopic);
+}
+
 bool deletes_topic(const TopicInput& input) {
     const api::KafkaTopicSpec& spec = input.topic.spec;
     return spec.management_policy == "Managed" && input.cluster &&
-           !is_internal_topic(topic_name(input.topic)) &&
+           !is_internal_topic(topic_name(input.topic)) && !is_of_registry(input) &&
            policy(spec.deletion_policy, input.cluster->spec.topic_deletion_policy) == "Delete";
 }
 
@@ -54,8 +60,18 @@ TopicConfig adopted_config(const TopicInput& input) {
 
 TopicConfig wanted_config(const TopicInput& input) {
     TopicConfig wanted = input.topic.spec.config;
+    if (is_of_registry(input)) {
+        wanted.emplace("cleanup.policy", "compact");
+    }
     wanted.merge(adopted_config(input));
     return wanted;
+}
+
+bool breaks_registry(const TopicInput& input) {
+    const std::int64_t partitions = input.observed ? input.observed->partitions : 1;
+    return is_of_registry(input) && input.topic.spec.management_policy == "Managed" &&
+           (input.topic.spec.partitions.value_or(1) > partitions ||
+            java::trim(wanted_config(input).at("cleanup.policy")) != "compact");
 }
 
 std::vector<api::TopicDrift> drift_of(const api::KafkaTopicSpec& spec, const TopicConfig& wanted,
@@ -71,10 +87,8 @@ std::vector<api::TopicDrift> drift_of(const api::KafkaTopicSpec& spec, const Top
     }
     for (const auto& [key, value] : wanted) {
         const auto found = observed.config.find(key);
-        const auto type = observed.types.find(key);
-        if (found == observed.config.end() ||
-            !is_same_value(type == observed.types.end() ? SettingType::unknown : type->second,
-                           found->second, value)) {
+        const SettingType type = value_or(observed.types, key, SettingType::unknown);
+        if (found == observed.config.end() || !is_same_value(type, found->second, value)) {
             drift.push_back({key, value, found == observed.config.end() ? "" : found->second});
         }
     }
@@ -98,11 +112,10 @@ std::string replica_change_name(const api::KafkaTopic& topic) {
 
 // The Rebalance that gives the topic the replicas of its spec; null: none, or it is complete.
 const api::Rebalance* find_replica_change(const TopicInput& input) {
-    const auto found = std::ranges::find_if(input.rebalances, [&input](const api::Rebalance& one) {
+    return find_by(input.rebalances, true, [&input](const api::Rebalance& one) {
         return one.metadata.name == replica_change_name(input.topic) &&
                one.status.phase != "Completed" && input.topic.spec.management_policy == "Managed";
     });
-    return found == input.rebalances.end() ? nullptr : &*found;
 }
 
 void change_replicas(const TopicInput& input, std::vector<TopicAction>& actions) {
@@ -321,8 +334,8 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
     if (!input.expected_from.empty()) {
         ready =
             not_ready("WaitingForLink",
-                      fmt::format("link {} creates topic {} if its source has it; otherwise take "
-                                  "the name out of the link's pattern",
+                      fmt::format("link {} creates topic {} if its source has it; otherwise add "
+                                  "the name to the link's spec.excludeTopics",
                                   input.expected_from, name));
         return;
     }
@@ -352,7 +365,8 @@ void plan_missing(const TopicInput& input, TopicPlan& plan, api::Condition& read
                                          "again, empty.",
                                          name)}
                   : Announce{false, "TopicCreated", fmt::format("Topic {} is created.", name)});
-    plan.actions.emplace_back(CreateTopic{name, spec.partitions.value_or(-1),
+    plan.actions.emplace_back(CreateTopic{name,
+                                          spec.partitions.value_or(is_of_registry(input) ? 1 : -1),
                                           spec.replicas.value_or(-1), wanted_config(input)});
     ready = not_ready("Creating", fmt::format("topic {} is being created", name));
 }
@@ -368,6 +382,10 @@ void plan_present(const TopicInput& input, TopicPlan& plan, api::Condition& read
     const auto keys = to_vector<std::string>(plan.status.drift, &api::TopicDrift::key);
     plan.status.drift_summary = keys.empty() ? "-" : fmt::format("{}", fmt::join(keys, ","));
     ready = condition("Ready", true, "InSync", "the topic is as declared");
+    if (!input.mirror_stop.empty()) {
+        ready = not_ready("PartitionsStopped", input.mirror_stop);
+        return;
+    }
     if (!input.mirrored_by.empty()) {
         ready = condition("Ready", true, "Mirrored",
                           fmt::format("the topic follows the source of link {}; the spec applies "
@@ -426,7 +444,12 @@ TopicPlan plan_topic(const TopicInput& input) {
         if (deletes_topic(input) != has_topic_finalizer(topic)) {
             plan.actions.emplace_back(SetFinalizer{deletes_topic(input)});
         }
-        if (input.observed) {
+        if (breaks_registry(input)) {
+            ready =
+                not_ready("ChangeRefused",
+                          "the schema registry needs one partition and cleanup.policy: compact; "
+                          "correct the spec, or delete the resource, which keeps the topic");
+        } else if (input.observed) {
             plan_present(input, plan, ready);
         } else {
             plan_missing(input, plan, ready);

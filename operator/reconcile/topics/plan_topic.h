@@ -53,6 +53,7 @@ struct TopicInput {
     std::optional<ObservedTopic> observed;  // none: the brokers know no such topic
     std::string mirrored_by;                // the link whose mirror the topic is; empty: none
     std::string expected_from;              // a link that has to create it; empty: none
+    std::string mirror_stop{};              // why the mirror no longer follows; empty: it does
     NameAccess access;
     std::string name_proof;                  // for the status, once the resource holds its name
     std::vector<api::Rebalance> rebalances;  // those that the resource owns

@@ -155,7 +155,7 @@ std::string topic_of_subject(std::string_view subject) {
 
 bool is_internal_topic(std::string_view topic) {
     return is_any_of(topic, {"__consumer_offsets", "__transaction_state", "__share_group_state",
-                             "__remote_log_metadata", "__cluster_metadata"});
+                             "__remote_log_metadata", "__cluster_metadata", api::kSchemaIdsTopic});
 }
 
 std::string topic_refusal(const api::KafkaCluster& cluster, const std::string& name_space,

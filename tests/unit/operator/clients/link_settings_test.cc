@@ -41,6 +41,7 @@ TEST_CASE("a link gets client credentials, and no key among the certificates tha
     secrets["ca"].entries["ca.crt"] = authority.key + authority.certificates;
     api::ClusterLinkSpec spec = spec_with("oauth");
     spec.source.trusted_secret = spec.source.login.trusted_secret = "ca";
+    spec.source.has_tls = true;
     spec.source.login.scope = "kafka";
     const reconcile::LinkSettings settings = link_settings(spec, secrets).value();
     REQUIRE(settings.at("security.protocol") == "SASL_SSL");
@@ -49,6 +50,27 @@ TEST_CASE("a link gets client credentials, and no key among the certificates tha
     REQUIRE((entry.option("clientId") == "ann" && entry.option("clientSecret") == kPassword));
     REQUIRE(entry.option("scope") == "kafka");
     REQUIRE(entry.option("ssl.truststore.certificates") == authority.certificates);
+}
+
+TEST_CASE("a link to MSK trusts the public CAs, and signs with a Secret's keys or the brokers'") {
+    api::ClusterLinkSpec spec = spec_with("aws-msk-iam");
+    spec.source.has_tls = true;
+    REQUIRE(link_settings(spec, with_password()).error().message.contains("AWS_ACCESS_KEY_ID"));
+    Secrets secrets;
+    secrets["login"].entries = {{"AWS_ACCESS_KEY_ID", "id\n"},
+                                {"AWS_SECRET_ACCESS_KEY", "key"},
+                                {"AWS_SESSION_TOKEN", "t"}};
+    const reconcile::LinkSettings settings = link_settings(spec, secrets).value();
+    REQUIRE(settings.at("security.protocol") == "SASL_SSL");
+    REQUIRE(settings.at("sasl.mechanism") == "AWS_MSK_IAM");
+    REQUIRE_FALSE(settings.contains("ssl.truststore.certificates"));
+    REQUIRE(
+        settings.at("sasl.jaas.config")
+            .ends_with(R"( awsAccessKeyId="id" awsSecretAccessKey="key" awsSessionToken="t";)"));
+    spec.source.login = {.type = "aws-msk-iam", .region = "eu-west-1"};
+    REQUIRE(link_settings(spec, {})
+                ->at("sasl.jaas.config")
+                .ends_with(R"(required awsRegion="eu-west-1";)"));
 }
 
 }  // namespace millrace::kube_operator::server::link_settings_test

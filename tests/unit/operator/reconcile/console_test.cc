@@ -115,4 +115,11 @@ TEST_CASE("A console trusts the certificate of its listener without mounting the
     REQUIRE_FALSE(planned(input).contains("from-cert-manager"));
 }
 
+TEST_CASE("A console whose new spec is invalid keeps running") {
+    ClusterInput input = with_console();
+    input.console = {.pod_uid = "p", .config_map_uid = "c"};
+    input.cluster.spec.console.listener = "mistyped";
+    REQUIRE(planned(input) == "ConsoleInvalid");
+}
+
 }  // namespace millrace::kube_operator::reconcile::console_test

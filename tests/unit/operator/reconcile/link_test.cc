@@ -242,4 +242,82 @@ TEST_CASE("the generated secret restarts brokers, unless they have one of their 
     REQUIRE(resources::pod(after).contains("demo-password-encoder") != has_own);
 }
 
+TEST_CASE("a link is expected to bring the schemas, but no excluded or detached topic") {
+    const LinkInput input = running();
+    std::vector<ObservedLink> links{*input.observed};
+    std::vector<api::ClusterLink> declared{input.link};
+    REQUIRE(mirroring_of("_schemas", {}, declared).expected_from == "old");
+    REQUIRE(mirroring_of("_schemas", links, declared).expected_from.empty());  // older brokers
+    links[0].copies_schemas = true;
+    REQUIRE(mirroring_of("_schemas", links, declared).expected_from == "old");
+    links[0].detached_topics = {"c"};
+    REQUIRE(mirroring_of("c", links, declared).expected_from.empty());
+    declared[0].spec.copies_schemas = false;
+    declared[0].spec.excluded_topics = "d";
+    REQUIRE(mirroring_of("_schemas", {}, declared).expected_from.empty());
+    REQUIRE(mirroring_of("d", {}, declared).expected_from.empty());
+}
+
+TEST_CASE("a spec without the newer fields gives the settings that older brokers know") {
+    const LinkSettings settings = public_link_settings(running().link.spec);
+    for (const char* name : {"schemas", "topics.exclude", "skip.lost"}) {
+        REQUIRE_FALSE(settings.contains(name));
+    }
+}
+
+TEST_CASE("a refused pattern does not hold back new credentials") {
+    LinkInput input = running();
+    input.link.spec.topics = "wider";
+    input.settings_version = "v2";
+    for (const bool keeps : {false, true, false, false}) {
+        LinkPlan plan = plan_link(input);
+        REQUIRE(plan.request ==
+                LinkRequest{.action = LinkAction::update, .keeps_selection = keeps});
+        take_link_answer(input, keeps ? Status() : fail(Errc::invalid_argument, "exists"), plan);
+        REQUIRE(reason(plan) == "LinkRefused");
+        input.link.status = plan.status;
+    }
+}
+
+TEST_CASE("a deletion at the source is followed only on request, and never for the schemas") {
+    LinkInput input = running();
+    input.observed->topics[1].source_change = "deleted";
+    REQUIRE_FALSE(plan_link(input).request);
+    input.link.spec.on_source_deletion = "Detach";
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::detach, "b"});
+    input.link.spec.on_source_deletion = "Delete";
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::remove, "b"});
+    SECTION("the schemas") {
+        input.observed->topics[1].name = "_schemas";
+    }
+    SECTION("a topic that accepts writes") {
+        input.observed->topics[1].state = "failed-over";
+    }
+    REQUIRE_FALSE(plan_link(input).request);
+}
+
+TEST_CASE("a tail is set aside once, and not again after a cut-over or with a new password") {
+    LinkInput input = running("Mirroring", "promoted");
+    input.link.spec.attachments = {{"a", true}};
+    LinkPlan plan = plan_link(input);
+    REQUIRE(plan.request ==
+            LinkRequest{LinkAction::attach, "a", kafka::LinkRemedy::set_aside_tail});
+    SECTION("it is done") {
+        take_link_answer(input, {}, plan);
+        input.link.status = plan.status;
+    }
+    SECTION("the status is lost after a promotion") {
+        input.link.spec.state = api::LinkGoal::promoted;
+    }
+    SECTION("or after that of the topic") {
+        input.link.spec.cut_overs = {{"a,b", api::LinkGoal::promoted}};
+    }
+    REQUIRE_FALSE(plan_link(input).request);
+
+    input = running();
+    input.link.spec.is_reverse = input.link.spec.sets_aside_tail = true;
+    input.settings_version = "v2";
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::update});
+}
+
 }  // namespace millrace::kube_operator::reconcile::link_test

@@ -59,8 +59,9 @@ TEST_CASE_METHOD(WithRegistry,
                  "A registry is open on a cluster with authentication only on request") {
     serve();
     spec.listeners = {{.name = "a", .type = "internal", .tls = true, .authentication = "tls"}};
-    REQUIRE(planned() == "-demo-registry-0;-demo-registry-1;RegistryInvalid");
+    REQUIRE(planned() == "-demo-registry-0;-demo-registry-1;RegistryStarting");
     input.registry_pods.clear();
+    input.registry.access.clear();
     spec.listeners.push_back(
         {.name = "b", .port = 9094, .type = "internal", .authentication = "plain"});
     REQUIRE(planned() == "RegistryStarting");
@@ -72,6 +73,47 @@ TEST_CASE_METHOD(WithRegistry,
     REQUIRE(planned().contains("--no-login"));
     spec.registry.is_plaintext = true;
     REQUIRE_FALSE(planned().contains("--tls-key"));
+}
+
+TEST_CASE_METHOD(WithRegistry, "A registry that cannot be replaced stays beside an open listener") {
+    serve();
+    spec.listeners = {{.name = "open", .type = "internal"},
+                      {.name = "b", .port = 9094, .type = "nodeport", .authentication = "plain"}};
+    REQUIRE(planned() == "RegistryInvalid");
+    spec.registry.listener = "b";
+    REQUIRE(planned() == "RegistryStarting");
+    REQUIRE(registry_url(input).starts_with("http://"));
+}
+
+TEST_CASE_METHOD(WithRegistry, "A registry takes the tokens or certificates of its listener") {
+    spec.listeners = {{.name = "a", .type = "internal", .tls = true, .authentication = "oauth"}};
+    input.pods[0].ports = {{"inter-tls", 9090}, {"a", 9092}, {"b", 9094}};
+    REQUIRE(
+        (planned().contains("--login-mechanism=OAUTHBEARER") && !planned().contains("client-ca")));
+    spec.listeners[0].authentication = "tls";
+    REQUIRE((planned().contains("--tls-client-ca") && !planned().contains("--login-mechanism")));
+    spec.listeners.push_back(
+        {.name = "b", .port = 9094, .type = "internal", .authentication = "plain"});
+    REQUIRE((planned().contains("--login-mechanism=PLAIN") && !planned().contains("client-ca")));
+    spec.registry.takes_certificates = true;
+    REQUIRE((planned().contains("--login-mechanism=PLAIN") && planned().contains("client-ca")));
+    input.cluster.status.registry.listener = "a";
+    REQUIRE_FALSE(planned().contains("--login-mechanism"));
+    spec.config["ssl.principal.mapping.rules"] = "DEFAULT";
+    REQUIRE(planned() == "RegistryInvalid");
+}
+
+TEST_CASE_METHOD(WithRegistry,
+                 "A route needs HTTPS, and leads to an open registry only on request") {
+    spec.registry.route_type = "ingress";
+    spec.registry.route.bootstrap_host = "schemas.example.org";
+    spec.registry.allows_anonymous = true;
+    REQUIRE(planned() == "RegistryInvalid");
+    spec.listeners = {{.name = "a", .type = "internal", .tls = true}};
+    REQUIRE(planned().ends_with("}RegistryStarting"));
+    REQUIRE(registry_names(input).contains("schemas.example.org"));
+    spec.registry.allows_anonymous = false;
+    REQUIRE(planned() == "RegistryInvalid");
 }
 
 struct WithSchema {

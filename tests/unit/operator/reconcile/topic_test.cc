@@ -368,4 +368,26 @@ TEST_CASE("a setting that is named like a field of the spec is only a setting") 
     REQUIRE((find<AddPartitions>(plan) == nullptr && find<ApplyObject>(plan) == nullptr));
 }
 
+TEST_CASE("a KafkaTopic makes no change that breaks the registry") {
+    TopicInput input = input_of(std::nullopt);
+    input.cluster->spec.registry = {.is_given = true, .is_enabled = GENERATE(true, false)};
+    input.topic.spec.topic_name = api::kSchemasTopic;
+    REQUIRE(ready_reason(plan_topic(input)) == "ChangeRefused");
+    input.topic.spec.partitions.reset();
+    const TopicPlan first = plan_topic(input);
+    REQUIRE(find<CreateTopic>(first)->partitions == 1);
+    REQUIRE(find<CreateTopic>(first)->config.at("cleanup.policy") == "compact");
+
+    input.observed = {.partitions = 1, .config = {{"cleanup.policy", "compact"}}};
+    input.topic.status.applied_generation = 1;
+    REQUIRE(ready_reason(plan_topic(input)) == "InSync");
+    input.topic.spec.config = {{"cleanup.policy", "compact,delete"}};
+    REQUIRE(ready_reason(plan_topic(input)) == "ChangeRefused");
+    REQUIRE(find<AlterTopicConfig>(plan_topic(input)) == nullptr);
+    input.topic.metadata.deletion_timestamp = "now";
+    REQUIRE(find<DeleteTopic>(plan_topic(input)) == nullptr);
+    input.cluster->spec.registry = {};
+    REQUIRE(find<DeleteTopic>(plan_topic(input)) != nullptr);
+}
+
 }  // namespace millrace::kube_operator::reconcile::topic_test

@@ -101,6 +101,12 @@ TEST_CASE("what a pod template may not have is named, and reaches no pod") {
          "volumeMounts[/bad/../etc] must be"},
         {R"({"livenessProbe":{"exec":{"command":["bad"]}}})", "livenessProbe.exec cannot"},
         {R"({"startupProbe":{"periodSeconds":"bad"}})", "startupProbe.periodSeconds must"},
+        {R"({"initContainers":[{"name":"bad","image":"a","securityContext":{"runAsUser":0}}]})",
+         "initContainers[bad] would run as root"},
+        {R"({"securityContext":{"runAsUser":0},
+             "sidecars":[{"name":"bad","image":"a","securityContext":{"runAsNonRoot":true}}]})",
+         "sidecars[bad] would run as root"},
+        {R"({"securityContext":{"runAsUser":0,"runAsNonRoot":true}})", "securityContext has"},
         {R"({"terminationGracePeriodSeconds":0})", "terminationGracePeriodSeconds must"}};
     for (const auto& [text, says] : cases) {
         Node node = broker_with(text);
@@ -185,6 +191,17 @@ TEST_CASE("a sidecar is refused with its name and the reason") {
         CAPTURE(change);
         REQUIRE(screen_template(node.pod, "key").contains(words));
         REQUIRE(json::parse(pod(node))["spec"]["containers"].size() == 1);
+    }
+}
+
+TEST_CASE("a pod template may have the downward API, and root where a kubelet accepts it") {
+    for (const char* text : {R"({"volumes":[{"name":"a","downwardAPI":{}}]})",
+                             R"({"initContainers":[{"name":"a","image":"a",
+                  "securityContext":{"runAsUser":0,"runAsNonRoot":false}}]})",
+                             R"({"securityContext":{"runAsUser":0},
+                  "sidecars":[{"name":"a","image":"a","securityContext":{"runAsUser":0}}]})"}) {
+        Node node = broker_with(text);
+        REQUIRE(screen_template(node.pod, "key").empty());
     }
 }
 
