@@ -39,6 +39,7 @@ LARGE_BATCHES = "slow disk, batches of 128 KiB"
 SEARCH = "slow disk, search by time"
 COORDINATORS = "coordinators, sets on three"
 LINK_CATCHING_UP, LINK_LAG, LINK_PROMOTION, LINK_IDLE = (f"link, {name}" for name in ("catching up", "20 MB/s", "promotion", "idle"))
+LINK_BACK = "link, copying back"
 TIER_ROWS = tuple(f"tier, {name}" for name in ("uploads and reads", "producing", "new replica", "many segments", "many partitions"))
 TIER_READS, TIER_PRODUCING, TIER_REPLICA, TIER_SEGMENTS, TIER_PARTITIONS = TIER_ROWS
 BACKUP_LOSS, BACKUP_PARTITIONS, BACKUP_RATE, BACKUP_TIERED, BACKUP_IDLE = (
@@ -155,6 +156,7 @@ def further_verdicts(results):
     yield alone(results, "  with 50 ms of round trip: rate, to that without", LINK_CATCHING_UP, link_loads.FAR_TO_NEAR, AT_LEAST, 0.5)
     yield alone(results, "a link catches up: CPU per GB, to a new follower", LINK_CATCHING_UP, link_loads.CPU_TO_FOLLOWER, AT_MOST, 2)
     yield alone(results, "a link at 20 MB/s: p99 of the lag, ms", LINK_LAG, link_loads.LAG_P99, AT_MOST, 1000)
+    yield alone(results, "copy-back with 10 ms of round trip: rate, to a link", LINK_BACK, link_loads.BACK_TO_LINK, AT_LEAST, 0.5)
     yield alone(results, "promotion of 1,000 partitions, s", LINK_PROMOTION, link_loads.PROMOTION_SECONDS, AT_MOST, 10)
     yield alone(results, "10,000 idle mirror partitions: % of a core for the link", LINK_IDLE, link_loads.IDLE_COST, AT_MOST, 2)
 

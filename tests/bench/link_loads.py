@@ -8,7 +8,7 @@ import statistics
 import time
 
 from broker_cluster import WIDTH
-from harness.faults.delaying_proxy import DelayingProxy
+from harness.faults.delaying_proxy import DelayingProxy, ResponseDelayingProxy
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_tls import add_listeners
 from kafka_load import expect, list_offsets, metadata, produce, record_batch
@@ -18,6 +18,7 @@ from testbed import OURS, Layout, Testbed
 PARTITIONS = 12
 MESSAGES = 16  # of one batch
 ROUND_TRIP_SECONDS = 0.05
+BACK_TRIP_SECONDS = 0.01
 COPY_SECONDS_MAX = 15
 TIMED_SHARE = 0.98  # a broker may keep the last batches in its journal for a while
 STEADY_BYTES_PER_SECOND = 20e6
@@ -27,24 +28,28 @@ SAMPLE_SECONDS = 0.02
 RATE_TO_FOLLOWER = "link's rate, to the follower's"
 FAR_TO_NEAR = "far link's rate, to the near one's"
 CPU_TO_FOLLOWER = "link's CPU, to the follower's"
+BACK_TO_LINK = "copy-back's rate, to the link's"
 LAG_P99 = "lag, p99 ms"
 PROMOTION_SECONDS = "promotion, s"
 IDLE_COST = "the difference, % of a core"
 
 
 class Source(Testbed):
-    """Each broker has a second listener, which is advertised behind a delaying proxy."""
+    """Each broker has two more listeners, which are advertised behind delaying proxies: one for reading and one for writing."""
 
-    def __init__(self, stack, options, brokers):
-        self.stack = stack
-        self.far_ports = []
+    def __init__(self, stack, options, brokers, round_trip=ROUND_TRIP_SECONDS):
+        self.stack, self.round_trip = stack, round_trip
+        self.far_ports, self.back_ports = [], []
         super().__init__(stack, options, OURS, Layout(brokers), None)
 
     def make_broker(self, folder, number, layout, zookeeper):
         broker = super().make_broker(folder, number, layout, zookeeper)
-        proxy = self.stack.enter_context(DelayingProxy(add_listeners(broker, FAR="PLAINTEXT")["FAR"], ROUND_TRIP_SECONDS))
-        broker.settings.append(f"advertised.listeners=PLAINTEXT://{broker.address},FAR://127.0.0.1:{proxy.port}")
-        self.far_ports.append(proxy.port)
+        ports = add_listeners(broker, FAR="PLAINTEXT", BACK="PLAINTEXT")
+        far = self.stack.enter_context(DelayingProxy(ports["FAR"], self.round_trip)).port
+        back = self.stack.enter_context(ResponseDelayingProxy(ports["BACK"], self.round_trip)).port
+        broker.settings.append(f"advertised.listeners=PLAINTEXT://{broker.address},FAR://127.0.0.1:{far},BACK://127.0.0.1:{back}")
+        self.far_ports.append(far)
+        self.back_ports.append(back)
         return broker
 
     def assign(self, topic, replicas):
@@ -164,6 +169,28 @@ def catching_up(options):
                    STOLEN: max(copy.stolen for copy in (follower, near, far))}
 
 
+def copy_back_once(options):
+    with contextlib.ExitStack() as stack:
+        source, destination = Source(stack, options, 1, BACK_TRIP_SECONDS), Destination(stack, options, 1)
+        stack.callback(remove_logs, source)
+        topics = source.create("linked", 1, [[0]] * PARTITIONS)
+        destination.catch_up(source, topics)
+        destination.link("promote")
+        destination.send(destination.streams(topics, MESSAGES, 1, PARTITIONS), 60, 5, bytes_max=10**8 * (3 if options.quick else 20))
+        destination.settle()
+        back = time_copy(destination, source, source.first,
+                         lambda: destination.link("copy-back", "--source", f"127.0.0.1:{source.back_ports[0]}"))
+        source.settle()
+        link = copy_by_link(source, source.far_ports[0])
+    return {"copy-back: MB/s": back.rate / 1e6, "link: MB/s": link.rate / 1e6, BACK_TO_LINK: back.rate / link.rate,
+            STOLEN: max(back.stolen, link.stolen)}
+
+
+def copying_back(options):
+    while True:
+        yield copy_back_once(options)
+
+
 def high_watermarks(bed, leaders):
     """By the numbers of the partitions of one topic. leaders: as metadata() gives them."""
     found = {}
@@ -237,8 +264,7 @@ def promotion(options):
 
 
 def idle(options):
-    """A twin of the destination has the same partitions without a link. The destination itself would not do after a failover, because
-    that writes to every log."""
+    """A twin of the destination has the same partitions without a link."""
     with contextlib.ExitStack() as stack:
         source, topics = wide_source(stack, options, 10_000)
         twin, destination = Destination(stack, options, 1), Destination(stack, options, 1)

@@ -291,6 +291,7 @@ class Bench:
         self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
         for title, load in ((goals.LINK_CATCHING_UP, link_loads.catching_up), (goals.LINK_LAG, link_loads.steady_lag),
                             (goals.LINK_PROMOTION, link_loads.promotion), (goals.LINK_IDLE, link_loads.idle),
+                            (goals.LINK_BACK, link_loads.copying_back),
                             (goals.TIER_READS, tier_loads.uploads_and_reads), (goals.TIER_PRODUCING, tier_loads.producing),
                             (goals.TIER_REPLICA, tier_loads.new_replica), (goals.TIER_SEGMENTS, tier_loads.many_segments),
                             (goals.TIER_PARTITIONS, tier_loads.many_partitions),

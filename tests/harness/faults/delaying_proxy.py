@@ -39,14 +39,17 @@ class DelayingProxy:
         with client, socket.create_connection(("127.0.0.1", self.target_port)) as server:
             for end in client, server:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            waiting = queue.Queue(CHUNKS_MAX)
-            threads = in_background(self.take_requests, client, waiting), in_background(send_when_due, waiting, server)
-            with contextlib.suppress(OSError):
-                splice_all(server, client)
-            with contextlib.suppress(OSError):
-                client.shutdown(socket.SHUT_RDWR)
-            for thread in threads:
-                thread.join()
+            self.relay(client, server)
+
+    def relay(self, client, server):
+        waiting = queue.Queue(CHUNKS_MAX)
+        threads = in_background(self.take_requests, client, waiting), in_background(send_when_due, waiting, server)
+        with contextlib.suppress(OSError):
+            splice_all(server, client)
+        with contextlib.suppress(OSError):
+            client.shutdown(socket.SHUT_RDWR)
+        for thread in threads:
+            thread.join()
 
     def take_requests(self, client, waiting):
         try:
@@ -54,6 +57,13 @@ class DelayingProxy:
                 waiting.put((time.monotonic() + self.seconds, chunk))
         finally:
             waiting.put(None)
+
+
+class ResponseDelayingProxy(DelayingProxy):
+    """For producers: responses take the whole delay, and the large requests pass through splice(2)."""
+
+    def relay(self, client, server):
+        super().relay(server, client)
 
 
 class HttpDelayingProxy(DelayingProxy):

@@ -156,7 +156,7 @@ class Dev(unittest.TestCase):
         self.assertIn("Nothing blocks", link("check", "old"))
         self.assertIn("Promoted 1 topic", link("promote", "old"))
         self.assertIn("--source-config", link("copy-back", "old", status=1))
-        self.assertIn("filled 1 other offset", link("copy-back", "old", "--source-config", properties))
+        self.assertIn("filled 0 other offsets", link("copy-back", "old", "--source-config", properties))
         link("delete", "old")
         link("status", "old", status=1)
         self.assertNotIn("link", features("downgrade", "--release-version", "4.0", "--dry-run"))

@@ -59,13 +59,13 @@ def promote(link):
     first.commit("billing", ORDERS, end)
     link.run("check")
     link.run("promote")
-    checks.equal("the promotion has waited for the last record", second.batches(ORDERS)[:-1], first.batches(ORDERS))
+    checks.equal("the promotion has waited for the last record", second.batches(ORDERS), first.batches(ORDERS))
     checks.equal("and for the last commit", second.committed("billing"), {ORDERS: end})
     checks.equal("the status has the cut-over offset", link.partition(ORDERS)["cut_over_offset"], end)
     producer = second.producer()
     checks.check("a new producer has an id that the source has not given out", producer.id >= 1 << 48, producer.id)
-    checks.equal("its record follows the control record", producer.send(ORDERS, ["new"])[0]["offset"], end + 1)
-    second.commit("billing", ORDERS, end + 2)
+    checks.equal("its record follows the copy", producer.send(ORDERS, ["new"])[0]["offset"], end)
+    second.commit("billing", ORDERS, end + 1)
 
 
 def go_back(link):

@@ -298,7 +298,7 @@ def groups(rig):
     source.commit("read-idle", place, 2)
     link.await_offsets("read-idle", {place: 2})
     rig.checks.equal("a group with members here is left alone", target.committed("read-moved"), {})
-    rig.checks.check("the check lists it", "read-moved" in link.run("check"), link.printed)
+    rig.checks.check("the check lists it", "read-moved" in link.run("check", status=1), link.printed)
 
     proxy.edits["Fetch"] = each_partition(lambda partition: partition.update(records=b"") or time.sleep(0.1))
     source.write(place, "d", "e")

@@ -1,0 +1,260 @@
+#!/usr/bin/env python3
+"""What clients find after a cut-over: no added record, and their groups and queues where they were.
+
+Usage: link_positions.py BIN [CASE...]. The case from_kafka needs a JDK and Maven, and runs only if it is named.
+"""
+import contextlib
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+
+from harness.clients.aged_clients import ACCEPT, ClassicMember, Worker
+from harness.clients.aged_router import CONTROLLER, encode_batch
+from harness.kafka_messages import values_of
+from harness.kafka_servers import Checks
+from harness.scenarios.aged_ledger import Ledger
+from harness.servers.kraft import kafka_4_jars
+from harness.servers.link_sites import Link
+from harness.servers.sites import kraft_site, millrace_site
+from harness.zk_servers import SKIPPED
+
+checks = Checks("link_positions")
+PLACE, GROUP_RESOURCE, LOCK = "t-0", 32, "share.record.lock.duration.ms"
+QUEUES = [f"share.coordinator.state.topic.{name}=1" for name in ("num.partitions", "replication.factor", "min.isr")]
+
+
+class Sites:
+    """East has the topic t with ten batches, and west can copy it."""
+
+    def __init__(self, stack, binaries, folder):
+        self.stack, self.binaries, self.folder = stack, binaries, folder
+
+    def site(self, name, count=1, settings=()):
+        return millrace_site(self.stack, self.binaries, self.folder / name, count, [*QUEUES, *settings]).start()
+
+    def begin(self, east=None, west=None, partitions=1):
+        east, west = east or self.site("east"), west or self.site("west")
+        east.create("t", partitions)
+        fill(east, 10)
+        return east, west, Link(self.binaries, "l", east, west)
+
+
+def fill(site, count):
+    for number in range(count):
+        site.write(PLACE, f"{site.folder.name} {number}")
+
+
+def follow(link, *words):
+    link.create(".*", "--groups", ".*", *words)
+    link.run("status", "--wait")
+
+
+def restart(site):
+    for broker in site.brokers:
+        broker.kill()
+    site.start()
+
+
+def ledger_of(site):
+    ledger = Ledger(topics={"t": dict(replicas=[[0]])})
+    ledger.topic_id = lambda name: site.topics()[name]["topic_id"]
+    return ledger
+
+
+def set_group(site, name, value):
+    site.router.call(CONTROLLER, "IncrementalAlterConfigs", 1, resources=[dict(
+        resource_type=GROUP_RESOURCE, resource_name="q", configs=[dict(name=name, config_operation=int(value is None), value=value)])])
+
+
+def group_setting(site, name):
+    found = site.router.call(CONTROLLER, "DescribeConfigs", 2,
+                             resources=[dict(resource_type=GROUP_RESOURCE, resource_name="q", configuration_keys=[name])])
+    return found["results"][0]["configs"][0]["value"]
+
+
+def set_start(site, offset):
+    site.router.call(("group", "q"), "AlterShareGroupOffsets", 0, group_id="q",
+                     topics=[dict(topic_name="t", partitions=[dict(partition_index=0, start_offset=offset)])])
+
+
+def start_of(site):
+    return values_of(site.router.call(("group", "q"), "DescribeShareGroupOffsets", 0, groups=[dict(group_id="q", topics=None)]),
+                     "start_offset")
+
+
+def work(link, site, count, leaves=True):
+    """A member of the queue q finishes so many records. Returns the offset of the first."""
+    worker = Worker(site.router, ledger_of(site), "q", "t")
+    site.router.until("the worker joins", worker.heartbeat)
+    first = min(link.wait(lambda: values_of(site.router.until("it fetches", lambda: worker.in_session(
+        "ShareFetch", PLACE, 0, max_wait_ms=5000, min_bytes=1, max_records=count, batch_size=count)), "first_offset"), "it gets records"))
+    worker.in_session("ShareAcknowledge", PLACE, -1, [dict(first_offset=first, last_offset=first + count - 1, acknowledge_types=[ACCEPT])])
+    if leaves:
+        worker.leave()
+    return first
+
+
+def join(site):
+    member = ClassicMember(site.router, ledger_of(site), "g", "t")
+    site.router.until("a consumer joins", member.heartbeat)
+    return member
+
+
+def first_batch_of(site, producer_id):
+    """Returns its offset."""
+    batch = encode_batch([("key", "value")], 0, int(time.time() * 1000), (producer_id, 0, 0))
+    return values_of(site.router.call(("leader", PLACE), "Produce", 9, acks=-1, timeout_ms=30_000,
+                                      topics=[dict(name="t", partitions=[dict(index=0, records=batch)])]), "base_offset")[0]
+
+
+def no_added_record(sites):
+    east, west, link = sites.begin(west=sites.site("west", 2, ["min.insync.replicas=1"]))
+    for producer_id in 1, 2, 3:
+        first_batch_of(east, producer_id)
+    follow(link, "--replication-factor", "2")
+    link.run("promote")
+    checks.equal("a promotion leaves the log as it is", west.batches(PLACE), east.batches(PLACE))
+    link.run("delete")
+    restart(west)
+    checks.equal("a copied producer id is free after a crash", first_batch_of(west, 1), 13)
+    for producer_id, broker in enumerate(west.brokers, 2):
+        link.wait(west.is_in_sync, "both replicas are in sync")
+        broker.stop()
+        checks.equal("and on each replica", first_batch_of(west, producer_id), 12 + producer_id)
+        checks.equal("which still knows a repeated batch of this cluster", first_batch_of(west, 1), 13)
+        west.start()
+
+
+def queue_moves(sites, source=None):
+    east, west, link = sites.begin(source)
+    set_group(east, "share.auto.offset.reset", "earliest")
+    set_group(east, LOCK, "20000")
+    work(link, east, 4)
+    follow(link)
+    link.wait(lambda: group_setting(west, LOCK) == "20000", "the setting is copied")
+    set_group(west, LOCK, "25000")
+    set_group(east, "share.auto.offset.reset", None)
+    link.run("promote")
+    checks.equal("a setting follows unless it was changed here", [group_setting(west, name) for name in ("share.auto.offset.reset", LOCK)],
+                 ["latest", "25000"])
+    fill(west, 5)
+    checks.equal("the queue goes on after its finished records", work(link, west, 8), 4)
+    link.run("copy-back")
+    checks.equal("and again after copy-back", work(link, east, 3), 12)
+    checks.equal("which brings its settings", group_setting(east, LOCK), "25000")
+
+
+def from_kafka(sites):
+    queue_moves(sites, kraft_site(sites.stack, kafka_4_jars(), sites.folder / "kafka", settings=QUEUES).start())
+
+
+def cut_lowers_all(sites):
+    east, west, link = sites.begin()
+    set_start(east, 10)
+    east.commit("reset", PLACE, 8)
+    follow(link)
+    link.await_offsets("reset", {PLACE: 8})
+    link.run("failover")
+    fill(east, 20)
+    east.commit("g", PLACE, 30)
+    join(east)
+    work(link, east, 20, leaves=False)
+    fill(west, 30)
+    west.commit("reset", PLACE, 3)
+    back = Link(sites.binaries, "back", west, east)
+    follow(back, "--reverse", "--set-aside-tail")
+    back.run("promote")
+    checks.equal("a cut lowers a group with members", east.committed("g"), {PLACE: 10})
+    checks.equal("and a queue with members", work(back, east, 5), 10)
+    checks.equal("a reset at the other site comes back", east.committed("reset"), {PLACE: 3})
+
+
+def three_ways(sites):
+    east, west, link = sites.begin()
+    groups = "g", "moved", "torn"
+    for group in groups:
+        east.commit(group, PLACE, 5)
+    set_start(east, 5)
+    follow(link)
+    for group in groups:
+        link.await_offsets(group, {PLACE: 5})
+    link.wait(lambda: start_of(west) == [5], "the queue is copied")
+    west.router.call(("group", "g"), "LeaveGroup", 1, group_id="g", member_id=join(west).member_id)
+    for group, offset in zip(groups, (5, 10, 10), strict=True):
+        west.commit(group, PLACE, offset)
+    west.brokers[0].stop()
+    for group in "g", "torn":
+        east.commit(group, PLACE, 2)
+    set_start(east, 2)
+    west.start()
+    link.await_offsets("g", {PLACE: 2})
+    link.run("status", "--wait")
+    checks.check("the check names a conflict", "group torn: it is at offset 10 of t-0 here, and at 2" in link.run("check", status=1))
+    checks.check("which holds the promotion up", "torn" in link.run("promote", "--timeout", "3", status=1), link.printed)
+    west.commit("torn", PLACE, 2)
+    checks.check("the promotion names a difference", "group moved" in link.printed + link.run("promote"), link.printed)
+    checks.equal("progress here stays, and the reset of a queue follows", (west.committed("moved"), start_of(west)), ({PLACE: 10}, [2]))
+    west.commit("g", PLACE, 1)
+    east.commit("torn", PLACE, 7)
+    link.run("copy-back")
+    checks.equal("copy-back compares in the same way", [east.committed(group)[PLACE] for group in groups], [1, 10, 7])
+
+
+def broker_down(sites):
+    single = [f"{name}=1" for name in ("offsets.topic.replication.factor", "min.insync.replicas")]
+    east, west, link = sites.begin(west=sites.site("west", 2, single), partitions=2)
+    payer = east.producer("payer")
+    for place in east.places("t"):
+        payer.send(place, ["open"])
+    follow(link, "--replication-factor", "1")
+    up, down = (f"t-{each['partition_index']}" for each in sorted(west.topics()["t"]["partitions"], key=lambda each: each["leader_id"]))
+    end = west.offset(up)
+    for group in "a", "b":  # one for each coordinator
+        west.commit(group, up, 99)
+    west.brokers[1].stop()
+    with subprocess.Popen(link.command("failover", "--timeout", "90"), stdout=subprocess.DEVNULL) as failover:
+        link.wait(lambda: f"{down}; 1 of the topic's 2 partitions take writes" in link.topic("t")["waiting_for"], "one is released")
+        checks.equal("a partition takes writes while another one has no leader", west.write(up, "new"), end + 1)
+        (served,) = (each["partition_index"] for each in west.topics()["__consumer_offsets"]["partitions"] if each["leader_id"] == 0)
+        west.commit("dc"[served], up, end + 2)
+        west.start()
+    checks.equal("the other one follows", (failover.returncode, link.topic("t")["aborted_count"]), (0, 2))
+    west.write(down, "new")
+    checks.equal("without its open transaction", west.values(down)[-1:], ["new"])
+    for group in "a", "b":
+        link.await_offsets(group, {up: end})
+    checks.equal("a commit since the release stays", west.committed("dc"[served]), {up: end + 2})
+
+
+def large_copy_back(sites):
+    east, west, link = sites.begin(partitions=3)
+    east.create("strict", 1, {"max.message.bytes": "30000"})
+    follow(link)
+    link.run("promote")
+    places = west.places("t", "strict")
+    for number in range(100):
+        for place in places:
+            west.write(place, f"{number} " + "x" * 17_000)
+    link.run("copy-back")
+    checks.check("all records are back, also where batches must stay small", all(east.records(at) == west.records(at) for at in places))
+    checks.check("elsewhere they take few requests", len(east.batches("t-1")) < 10)
+
+
+def main(binaries, *names):
+    if "from_kafka" in names and kafka_4_jars() is None:
+        print("skipped: Kafka 4 cannot be had on this machine")
+        return SKIPPED
+    usual = [no_added_record, queue_moves, cut_lowers_all, three_ways, broker_down, large_copy_back]
+    for case in [globals()[name] for name in names] or usual:
+        with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
+            try:
+                case(Sites(stack, pathlib.Path(binaries).resolve(), pathlib.Path(folder)))
+            except AssertionError as error:
+                checks.check(f"{case.__name__} comes to its end", False, error)
+    return checks.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
