@@ -22,9 +22,11 @@ constexpr events::Kind kClockDoubted{"clock_doubted", "broker", LogLevel::warnin
 constexpr events::Kind kClockTrusted{"clock_trusted", "broker", LogLevel::info,
                                      events::Weight::audit};
 
-std::optional<std::int64_t> millis_in(const Znodes::Node& node) {
+// A znode has a time, and may go on with the start and the end of each gap.
+std::optional<std::int64_t> millis_in(const Znodes::Node& node, std::size_t place = 0) {
     constexpr std::int64_t kYear10000 = 253'402'300'800'000;
-    const auto millis = parse_integer<std::int64_t>(as_text(data_of(node)));
+    const std::vector<std::string> words = words_of(as_text(data_of(node)), " ");
+    const auto millis = parse_integer<std::int64_t>(place < words.size() ? words[place] : "");
     return millis >= 0 && millis < kYear10000 ? millis : std::nullopt;
 }
 
@@ -78,7 +80,12 @@ jobs::Job<> ClockWatch::compare() {
         if (x_is_doubted && std::abs(x_loop.wall_now().millis - *agreed) < kVouchedWithinMs) {
             x_loop.clock_verdict().await_coordinators();
         }
-        x_loop.clock_verdict().recall({*agreed}, x_loop.now());
+        ClockVerdict::Gaps gaps;
+        for (std::size_t i = 1; millis_in(before, i).value_or(INT64_MAX) < millis_in(before, i + 1);
+             i += 2) {
+            gaps.emplace_back(*millis_in(before, i), *millis_in(before, i + 1));
+        }
+        x_loop.clock_verdict().recall({*agreed}, x_loop.now(), std::move(gaps));
     }
     const bool was_doubted = !x_loop.clock_doubt().empty();
     CO_TRY(co_await write(before));
@@ -109,7 +116,11 @@ jobs::Job<> ClockWatch::compare() {
 jobs::Job<> ClockWatch::write(const Znodes::Node& node) {
     Bytes agreed = node ? node->data : Bytes();
     if (x_loop.clock_doubt().empty()) {
-        agreed = to_bytes(std::to_string(x_loop.wall_now().millis));
+        std::string text = std::to_string(x_loop.wall_now().millis);
+        for (const auto& [from, to] : x_loop.clock_verdict().gaps()) {
+            text += fmt::format(" {} {}", from, to);
+        }
+        agreed = to_bytes(text);
     }
     const Status written = co_await x_znodes.write(put(kClockPath, node, std::move(agreed)));
     co_return was_outrun(zk_code_of(written)) ? Status() : written;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 namespace millrace {
 namespace {
@@ -12,6 +13,7 @@ constexpr Duration kClockHold = std::chrono::hours(1);
 // A longer stop of the whole cluster cannot be told from a jump of all its clocks.
 constexpr Duration kUsualStopMax = std::chrono::hours(24);
 constexpr Duration kWitnessForgottenAfter = std::chrono::hours(24);
+constexpr std::size_t kClockGapsMax = 64;
 
 }  // namespace
 
@@ -24,9 +26,10 @@ void ClockVerdict::hear(Witness witness, WallTime time, Instant now) {
     x_awaits_coordinators &= witness != Witness::coordinators;
 }
 
-void ClockVerdict::recall(WallTime agreed, Instant now) {
+void ClockVerdict::recall(WallTime agreed, Instant now, Gaps gaps) {
     if (x_awaits_coordinators) {
         x_agreed = {agreed, now, kUsualStopMax};
+        x_gaps = std::move(gaps);
     }
 }
 
@@ -34,13 +37,24 @@ void ClockVerdict::review(WallTime own, Instant now) {
     std::erase_if(x_witnesses, [now](const auto& heard) {
         return heard.first == Witness::store && now - heard.second.at > kWitnessForgottenAfter;
     });
-    if (doubt(own, now).empty()) {
-        x_agreed = {own, now, kClockTolerance};
-        x_doubted.reset();
-    } else if (!x_doubted || x_doubted->contradicts(own, now)) {
+    const WallTime expected = x_agreed ? x_agreed->time_at(now) : own;
+    if (!x_doubted || x_doubted->contradicts(own, now)) {
         x_doubted = {own, now, kClockTolerance};
     } else if (now - x_doubted->at >= kClockHold) {
         x_agreed.reset();
+    }
+    if (!doubt(own, now).empty()) {
+        return;
+    }
+    x_agreed = {own, now, kClockTolerance};
+    x_doubted.reset();
+    // A jump back has undone the gaps that end in the future.
+    std::erase_if(x_gaps, [own](const auto& gap) {
+        return gap.second > own.millis + to_millis(kClockTolerance);
+    });
+    if (own.millis - expected.millis > to_millis(kClockHold)) {
+        x_gaps.erase(x_gaps.begin(), x_gaps.begin() + (x_gaps.size() < kClockGapsMax ? 0 : 1));
+        x_gaps.emplace_back(expected.millis, own.millis);
     }
 }
 
@@ -62,15 +76,20 @@ std::string ClockVerdict::doubt(WallTime own, Instant now) const {
     return x_awaits_coordinators ? "the clock has not been compared with the coordinators'" : "";
 }
 
-std::optional<WallTime> ClockVerdict::expiry_time(WallTime own, Instant now) const {
-    if (doubt(own, now).empty()) {
-        return own;
+std::optional<WallTime> ClockVerdict::expiry_time(WallTime own, Instant now,
+                                                  std::int64_t lifetime_ms) const {
+    if (!doubt(own, now).empty()) {
+        // It is `review` that ends the hold, and it forgets the agreed time then.
+        if (x_agreed || !x_doubted || x_doubted->contradicts(own, now) ||
+            now - x_doubted->at < kClockHold) {
+            return std::nullopt;
+        }
+        for (const auto& [witness, reading] : x_witnesses) {
+            own = std::min(own, reading.time_at(now));
+        }
     }
-    if (!x_doubted || x_doubted->contradicts(own, now) || now - x_doubted->at < kClockHold) {
-        return std::nullopt;
-    }
-    for (const auto& [witness, reading] : x_witnesses) {
-        own = std::min(own, reading.time_at(now));
+    for (const auto& [from, to] : x_gaps | std::views::reverse) {
+        own.millis -= lifetime_ms > std::max<std::int64_t>(own.millis - to, 0) ? to - from : 0;
     }
     return own;
 }

@@ -26,7 +26,9 @@ class Loop {
     // Wall clock, read once per turn. May jump.
     virtual WallTime wall_now() const = 0;
     // The time for every decision to delete something for its age; nothing while expiry is held.
-    std::optional<WallTime> expiry_now() const { return x_clock.expiry_time(wall_now(), now()); }
+    std::optional<WallTime> expiry_now(std::int64_t lifetime_ms = 0) const {
+        return x_clock.expiry_time(wall_now(), now(), lifetime_ms);
+    }
     // The time for what is stored and expires later. A jump back would make it look old.
     WallTime stamp_now() const { return x_clock.stamp_time(wall_now(), now()); }
     // Why the wall clock is in doubt; empty if it is not.

@@ -29,7 +29,8 @@ SegmentSet::Iterator end_of_retention(const SegmentSet& segments) {
 RetentionLimits renew_limits(LogParts& log) {
     const bool uses_bucket = log.config().is_tiered() || log.segments().has_remote_part();
     return log.retention_delay().renew(
-        log.config(), log.loop().expiry_now(), log.loop().now(),
+        log.config(), log.loop().expiry_now(uses_bucket ? log.config().retention_ms : 0),
+        log.loop().now(),
         std::chrono::milliseconds(uses_bucket ? log.config().tier_delete_delay_ms : 0));
 }
 

@@ -88,4 +88,32 @@ TEST_CASE("A jump of all clocks holds expiry until it is undone or has lasted an
     }
 }
 
+TEST_CASE("Nothing ages in a jump or a stop, and what is written after it expires on time") {
+    constexpr Duration kLifetime = std::chrono::hours(5);
+    Machine machine;
+    const auto expired_until = [&] {
+        const auto time = machine.verdict.expiry_time(machine.time(machine.error), machine.now,
+                                                      to_millis(kLifetime));
+        return time.value().millis - to_millis(kLifetime);
+    };
+    machine.verdict.recall(machine.time(), machine.now);
+    const Duration jump = GENERATE(as<Duration>(), kYear, std::chrono::hours(20));
+    for (int jumps = 0; jumps < 2; ++jumps) {
+        machine.error += jump;
+        machine.hear(Witness::coordinators, machine.error);
+        machine.pass(3700s);
+        REQUIRE(expired_until() == machine.time(-kLifetime).millis);
+    }
+    SECTION("the clock stays") {
+        machine.pass(kLifetime);
+        REQUIRE(expired_until() == machine.time(machine.error - kLifetime).millis);
+    }
+    SECTION("it is corrected") {
+        machine.error = {};
+        machine.hear(Witness::coordinators);
+        machine.pass(3700s);
+        REQUIRE(machine.verdict.gaps().empty());
+    }
+}
+
 }  // namespace millrace::clock_verdict_test
