@@ -32,12 +32,9 @@ class BlobContainer final : public HttpStore {
         }
     }
 
-    void begin_upload(const std::string& key, Done<Upload> done) override {
-        if (admit(std::nullopt, "begin the upload of", key, check_key(key), done)) {
-            answer_later<Upload>(
-                std::move(done),
-                Upload{key, fmt::format("{:016x}", x_runtime.loop.random().next())});
-        }
+    void give_id(Upload upload, Done<Upload> done) override {
+        upload.id = fmt::format("{:016x}", x_runtime.loop.random().next());
+        done(std::move(upload));
     }
 
     void put_part(const Upload& upload, std::uint32_t number, SharedBytes body,

@@ -304,6 +304,16 @@ void HttpStore::delete_next(const std::shared_ptr<Deletions>& deletions) {
     }
 }
 
+void HttpStore::begin_upload(const std::string& key, Done<Upload> done) {
+    if (!admit(std::nullopt, "begin the upload of", key, check_key(key), done)) {
+        return;
+    }
+    size_of(key, [this, key, done = std::move(done)](const Result<std::uint64_t>& size) mutable {
+        give_id({.key = key, .has_new_key = !size && size.error().code == Errc::not_found},
+                std::move(done));
+    });
+}
+
 void HttpStore::complete_upload(const Upload& upload, std::vector<Part> parts, Done<void> done) {
     if (!admit(Access::write, "complete the upload of", upload.key, check_parts(upload, parts),
                done)) {
@@ -346,14 +356,16 @@ void HttpStore::complete(const std::shared_ptr<Completion>& completion) {
     });
 }
 
-// The upload is gone. Before that, an object of its size may be the one that it is to replace.
+// The upload is gone. Unless its key was new, an object of its size may be the one to be replaced.
 void HttpStore::look_for_object(const std::shared_ptr<Completion>& completion,
                                 const Refusal& refusal) {
     size_of(completion->upload.key, [completion, refusal](const Result<std::uint64_t>& found) {
         if (!found && found.error().code != Errc::not_found) {
             completion->done(fail(found.error()));
         } else {
-            completion->done(found && *found == completion->size ? Status() : fail(refusal.error));
+            completion->done(completion->upload.has_new_key && found && *found == completion->size
+                                 ? Status()
+                                 : fail(refusal.error));
         }
     });
 }

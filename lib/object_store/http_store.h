@@ -26,6 +26,7 @@ class HttpStore : public Store {
     void size_of(const std::string& key, Done<std::uint64_t> done) final;
     void list(const std::string& prefix, const std::string& token, Done<Listing> done) final;
     void remove(std::vector<std::string> keys, Done<void> done) final;
+    void begin_upload(const std::string& key, Done<Upload> done) final;
     void complete_upload(const Upload& upload, std::vector<Part> parts, Done<void> done) final;
 
     Service service() const { return x_configuration.service; }
@@ -45,6 +46,7 @@ class HttpStore : public Store {
         std::move_only_function<void(const StoreOutcome&, const std::string& checksum)>;
 
     virtual StoreRequest put_request(const std::string& key, SharedBytes body) const = 0;
+    virtual void give_id(Upload upload, Done<Upload> done) = 0;
     virtual StoreRequest completion_request(const Upload& upload,
                                             const std::vector<Part>& parts) const = 0;
     // Adds the service's query to a request that has the prefix, and returns the page to come.

@@ -311,7 +311,9 @@ Status ObjectFiles::remove(const std::vector<std::string>& keys) const {
 Result<Upload> ObjectFiles::begin_upload(const std::string& key, Stamp stamp) const {
     const std::string path = TRY(unfinished_path(key, stamp));
     TRY(x_files.make_directories(path));
-    return Upload{key, path.substr(x_unfinished.size() + 1)};
+    const Result<std::uint64_t> size = size_of(key);
+    return Upload{key, path.substr(x_unfinished.size() + 1), false,
+                  !size && size.error().code == Errc::not_found};
 }
 
 Result<std::string> ObjectFiles::upload_path(const Upload& upload) const {
@@ -340,7 +342,8 @@ Status ObjectFiles::complete_upload(const Upload& upload, const std::vector<Part
     const std::string directory = TRY(upload_path(upload));
     if (!TRY(x_files.is_present(directory))) {
         const Result<std::uint64_t> size = size_of(upload.key);
-        return size && *size == total_size(parts) ? Status() : fail(missing_upload());
+        return upload.has_new_key && size && *size == total_size(parts) ? Status()
+                                                                        : fail(missing_upload());
     }
     const std::string path = is_almost_whole(parts) ? place_of(directory, parts.front()).path
                                                     : TRY(unfinished_path(upload.key, stamp));

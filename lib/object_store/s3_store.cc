@@ -57,7 +57,7 @@ class Bucket final : public HttpStore {
 
     Checksum checksum() const override { return x_checksum; }
     void put(const std::string& key, SharedBytes body, Done<void> done) override;
-    void begin_upload(const std::string& key, Done<Upload> done) override;
+    void give_id(Upload upload, Done<Upload> done) override;
     void put_part(const Upload& upload, std::uint32_t number, SharedBytes body,
                   Done<Part> done) override;
     void abort_uploads(const std::string& key, Done<void> done) override;
@@ -240,22 +240,20 @@ void Bucket::remove_objects(const std::vector<std::string>& keys, Done<void> don
     });
 }
 
-void Bucket::begin_upload(const std::string& key, Done<Upload> done) {
-    if (!admit(Access::write, "begin the upload of", key, check_key(key), done)) {
-        return;
-    }
-    StoreRequest request = write_request("POST", key);
+void Bucket::give_id(Upload upload, Done<Upload> done) {
+    done = x_observer.watch(Access::write, std::move(done));
+    StoreRequest request = write_request("POST", upload.key);
     request.query["uploads"] = "";
     request.headers = encryption_headers();
     // An upload cannot change its checksum, so it takes the CRC-32C only once that has worked.
-    const bool has_crc32c = x_checksum == Checksum::crc32c && x_has_echoed;
-    if (has_crc32c) {
+    upload.has_crc32c = x_checksum == Checksum::crc32c && x_has_echoed;
+    if (upload.has_crc32c) {
         request.headers["x-amz-checksum-algorithm"] = "CRC32C";
     }
     const auto id = expect_document(request, read_upload_id);
-    x_client.call(std::move(request), [this, id, key, has_crc32c, done = std::move(done)](
+    x_client.call(std::move(request), [this, id, upload, done = std::move(done)](
                                           const StoreOutcome& outcome) mutable {
-        const Upload upload{key, *id, has_crc32c};
+        upload.id = *id;
         if (outcome.has_cause(Cause::not_offered)) {
             change_to_md5();
         }

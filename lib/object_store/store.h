@@ -35,7 +35,8 @@ struct Listing {
 struct Upload {
     std::string key;
     std::string id;
-    bool has_crc32c = false;  // for the store itself
+    bool has_crc32c = false;   // these two are for the store itself
+    bool has_new_key = false;  // no object had the key at the beginning
 };
 
 // What the store has answered to a part. The caller only hands it to complete_upload.

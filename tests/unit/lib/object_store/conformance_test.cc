@@ -281,4 +281,15 @@ TEST_CASE("A call that needs a mount that hangs is answered once, by a time-out"
     must_fail(answers[0], Errc::timed_out, "mount");
 }
 
+TEST_CASE("An earlier object of the same size is not taken for a completed upload", "[store]") {
+    const auto rig = every_store();
+    must(rig->put("k", "old"));
+    const Upload upload = must(rig->begin("k"));
+    const Part part = must(rig->put_part(upload, 1, "new"));
+    must(rig->abort("k"));
+    must(rig->put("k", "old"));  // this is what discards the blocks on Azure
+    const bool is_complete = rig->complete(upload, {part}).has_value();
+    REQUIRE(must(rig->get("k")) == (is_complete ? "new" : "old"));
+}
+
 }  // namespace millrace::object_store::conformance_test

@@ -225,4 +225,29 @@ TEST_CASE("A list of blobs leaves out directories, and must say whether it is wh
     must_fail(read_blob_listing(blobs + "</EnumerationResults>"), Errc::malformed, "NextMarker");
 }
 
+TEST_CASE("S3 must confirm the KMS key, and Google need not") {
+    SimulatedRig rig;
+    runtime::HttpHeaders sent;
+    rig.faults.intercept = [&sent](const HttpRequest& request) {
+        sent = request.headers;
+        return HttpResponse{.headers = {{"etag", "1"}},
+                            .body = sent.contains("metadata-flavor")
+                                        ? R"({"access_token":"t0ken","expires_in":600})"
+                                        : ""};
+    };
+    SECTION("S3") {
+        rig.open_s3({{"kms.key.id", "ours"}});
+        must_fail(rig.put("a", "x"), Errc::unsupported, "does not confirm");
+    }
+    SECTION("Google") {
+        rig.open_s3({{"kms.key.id", "ours"},
+                     {"credentials", "google"},
+                     {"credentials.endpoint", "http://bucket:9000"},
+                     {"access.key.id", ""},
+                     {"secret.access.key", ""}});
+        must(rig.put("a", "x"));
+        REQUIRE(sent["x-goog-encryption-kms-key-name"] == "ours");
+    }
+}
+
 }  // namespace millrace::object_store::services_test
