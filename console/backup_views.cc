@@ -65,6 +65,7 @@ json backup_json(const ClusterBackup& backup) {
                    {"last_whole_cut", cut_json(described.last_whole_cut)},
                    {"restorable_from", described.restorable_from_ms},
                    {"restorable_until", described.restorable_until_ms},
+                   {"gap_count", std::ssize(described.gaps)},
                    {"verified_at", described.verified_at_ms},
                    {"all_read_at", described.all_read_at_ms},
                    {"key", described.key_fingerprint},

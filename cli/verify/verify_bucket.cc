@@ -31,7 +31,7 @@ constexpr std::string_view kReadsOrigin =
 // The remote part of one partition. Its leader may be at work on another broker meanwhile.
 class RemoteCheck {
  public:
-    RemoteCheck(EventRunner& runner, object_store::Store& store, RemotePlace place,
+    RemoteCheck(EventRunner& runner, bucket::StoreAccess& store, RemotePlace place,
                 const LocalPart& local, bool reads_records, VerifyReport& report)
         : x_runner(runner),
           x_store(store),
@@ -56,11 +56,11 @@ class RemoteCheck {
                               name);
     }
     std::string url_of(const bucket::ObjectName& name) const {
-        return fmt::format("{}/{}", x_store.name(), key_of(name));
+        return fmt::format("{}/{}", x_store.store().name(), key_of(name));
     }
     Result<SharedBytes> read(const bucket::ObjectName& name) {
         return x_runner.await<Result<SharedBytes>>([&](auto done) {
-            x_store.get(key_of(name), bucket::kManifestBytesMax, std::move(done));
+            x_store.store().get(key_of(name), bucket::kManifestBytesMax, std::move(done));
         });
     }
     Result<std::optional<bucket::ObjectName>> find_latest();
@@ -74,7 +74,7 @@ class RemoteCheck {
                          const Result<std::string>& finding);
 
     EventRunner& x_runner;
-    object_store::Store& x_store;
+    bucket::StoreAccess& x_store;
     const RemotePlace x_place;
     const std::string x_prefix;
     const LocalPart& x_local;
@@ -88,16 +88,12 @@ class RemoteCheck {
 
 Result<std::optional<bucket::ObjectName>> RemoteCheck::find_latest() {
     std::optional<bucket::ObjectName> latest;
-    object_store::Listing page;
-    do {
-        page = TRY(x_runner.await<Result<object_store::Listing>>([&](auto done) {
-            x_store.list(bucket::kind_prefix(x_prefix, bucket::ObjectKind::manifest), page.next,
-                         std::move(done));
-        }));
-        for (const object_store::Object& object : page.objects) {
-            latest = std::max(latest, bucket::parse_key(x_prefix, object.key));
-        }
-    } while (!page.next.empty());
+    const auto note = [&](const object_store::Object& object) {
+        latest = std::max(latest, bucket::parse_key(x_prefix, object.key));
+    };
+    const std::string prefix = bucket::kind_prefix(x_prefix, bucket::ObjectKind::manifest);
+    jobs::Jobs jobs;
+    TRY(x_runner.await<Status>([&](auto done) { jobs.start(x_store.visit(prefix, note), done); }));
     return latest;
 }
 
@@ -128,7 +124,7 @@ Status RemoteCheck::run() {
                 Severity::damage,
                 fmt::format("{}/{}: there is no manifest, but {} needs the bucket for the offsets "
                             "{} to {}",
-                            x_store.name(), x_prefix, x_local.path, x_local.log_start,
+                            x_store.store().name(), x_prefix, x_local.path, x_local.log_start,
                             x_local.local_start - 1),
                 "Check that these are the broker's settings of the bucket, and that the topic is still "
                 "tiered. If the segments are below this prefix, the next leader builds the manifest again from "
@@ -166,8 +162,8 @@ Status RemoteCheck::run() {
     }
     if (x_findings > kObjectFindingsMax) {
         x_report.add(Severity::damage,
-                     fmt::format("{}/{}: {} more objects are missing or damaged", x_store.name(),
-                                 x_prefix, x_findings - kObjectFindingsMax),
+                     fmt::format("{}/{}: {} more objects are missing or damaged",
+                                 x_store.store().name(), x_prefix, x_findings - kObjectFindingsMax),
                      "Check whether a lifecycle rule of the bucket or another program deletes or "
                      "changes objects.");
     }
@@ -314,8 +310,8 @@ bool is_store_unusable(const Error& error) {
 }  // namespace
 
 Status BucketVerifier::open(const object_store::Configuration& configuration) {
-    x_store =
-        TRY(open_bucket({x_runner.loop(), x_runner.network(), x_files, x_threads}, configuration));
+    const runtime::Runtime own{x_runner.loop(), x_runner.network(), x_files, x_threads};
+    x_store.emplace(x_threads, TRY(open_bucket(own, configuration)));
     return {};
 }
 

@@ -1,12 +1,11 @@
 // Checks the remote parts of tiered partitions, and that they fit the directories.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 
-#include "broker/tier/format/layout.h"
+#include "broker/tier/format/store_access.h"
 #include "cli/frame/event_runner.h"
 #include "cli/verify/verify_partition.h"
 #include "lib/object_store/configuration.h"
@@ -47,7 +46,7 @@ class BucketVerifier {
     Choices x_choices;
     EventRunner x_runner;
     runtime::ThreadDiskPool x_threads{x_runner.loop(), 1};
-    std::unique_ptr<object_store::Store> x_store;
+    std::optional<broker::bucket::StoreAccess> x_store;
 };
 
 // For a run without the settings of the bucket.

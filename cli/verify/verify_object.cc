@@ -10,16 +10,6 @@ namespace {
 
 namespace bucket = broker::bucket;
 
-jobs::Future<std::uint64_t> ask_size(object_store::Store& store, const std::string& key) {
-    return jobs::Future<std::uint64_t>([&](const auto& done) { store.size_of(key, done); });
-}
-
-jobs::Future<SharedBytes> ask_range(object_store::Store& store, const std::string& key,
-                                    std::uint64_t position, std::uint64_t size) {
-    return jobs::Future<SharedBytes>(
-        [&](const auto& done) { store.get_range(key, {position, size}, done); });
-}
-
 Status check_label(BytesView bytes, const bucket::RemoteSegment& segment) {
     if (bucket::label_bytes_of(bytes) != bytes.size()) {
         return fail(Errc::malformed, "it ends with a wrong size");
@@ -56,15 +46,15 @@ Result<std::string> as_finding(const Error& error) {
 
 }  // namespace
 
-jobs::Job<std::string> verify_object(object_store::Store& store, std::string key,
+jobs::Job<std::string> verify_object(bucket::StoreAccess& store, std::string key,
                                      bucket::RemoteSegment segment, bool reads_records) {
-    const std::uint64_t size = CO_TRY(co_await ask_size(store, key));
+    const std::uint64_t size = CO_TRY(co_await store.size_of(key));
     if (size != segment.object_bytes()) {
         co_return fmt::format("the object has {} bytes, and the manifest says {}", size,
                               segment.object_bytes());
     }
     const SharedBytes trailer =
-        CO_TRY(co_await ask_range(store, key, segment.bytes, size - segment.bytes));
+        CO_TRY(co_await store.get_range(key, {segment.bytes, size - segment.bytes}));
     const Result<bucket::SegmentIndex> index = check_trailer(trailer.view(), segment);
     if (!index) {
         co_return as_finding(index.error());
@@ -72,7 +62,7 @@ jobs::Job<std::string> verify_object(object_store::Store& store, std::string key
     for (std::size_t i = 0; reads_records && i < index->blocks.size(); ++i) {
         const bucket::Block& block = index->blocks[i];
         const SharedBytes bytes =
-            CO_TRY(co_await ask_range(store, key, block.position, block.size));
+            CO_TRY(co_await store.get_range(key, {block.position, block.size}));
         if (const Status checked = bucket::check_block(block, bytes.view()); !checked) {
             co_return checked.error().message;
         }

@@ -3,16 +3,14 @@
 
 #include <string>
 
-#include "broker/tier/format/manifest.h"
-#include "lib/jobs/job.h"
-#include "lib/object_store/store.h"
+#include "broker/tier/format/store_access.h"
 
 namespace millrace::cli {
 
 // Checks the size, the index, the state of the producers and the label, and with `reads_records`
 // every block. Returns what is wrong, or an empty text. The errors are those of the store, and
 // unsupported for an object of a later release.
-jobs::Job<std::string> verify_object(object_store::Store& store, std::string key,
+jobs::Job<std::string> verify_object(broker::bucket::StoreAccess& store, std::string key,
                                      broker::bucket::RemoteSegment segment, bool reads_records);
 
 }  // namespace millrace::cli

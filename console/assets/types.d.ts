@@ -260,6 +260,7 @@ interface Backup {
   restorable_until: Count;
   verified_at: Count;
   all_read_at: Count;
+  gap_count: number;
   key: string;
   key_since: Count;
   warnings: string[];

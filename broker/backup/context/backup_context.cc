@@ -7,12 +7,6 @@
 
 namespace millrace::broker::backup {
 
-std::optional<std::string> setting_of(const Config& config, std::string_view name) {
-    const auto found = config.values().find(name);
-    const bool is_given = found != config.values().end() && !found->second.text.empty();
-    return is_given ? std::optional(found->second.text) : std::nullopt;
-}
-
 Result<bucket::StoreAccess*> BackupContext::store() {
     if (!x_store) {
         const Config& config = services.config.in_force();

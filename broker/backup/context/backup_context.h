@@ -15,6 +15,7 @@ namespace millrace::broker::backup {
 using archive::Shared;
 using jobs::Future;
 using jobs::Job;
+using tier::setting_of;
 
 // The kinds of BackupWork, with the bodies of the request and of the response.
 enum class Work : std::int8_t {
@@ -86,8 +87,5 @@ class BackupContext {
  private:
     std::optional<bucket::StoreAccess> x_store;
 };
-
-// Gives lib/object_store the settings of a broker.
-std::optional<std::string> setting_of(const Config& config, std::string_view name);
 
 }  // namespace millrace::broker::backup

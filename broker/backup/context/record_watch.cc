@@ -53,8 +53,7 @@ RecordWatch::RecordWatch(const Znodes& znodes, std::function<void()> on_change)
                   std::move(on_change)) {}
 
 const kafka::RestoreOrder* RecordWatch::find(std::int64_t id) const {
-    const auto found = std::ranges::find(value().restores, id, &kafka::RestoreOrder::id);
-    return found == value().restores.end() ? nullptr : &*found;
+    return find_by(value().restores, id, &kafka::RestoreOrder::id);
 }
 
 const kafka::RestoreOrder* RecordWatch::last_whole() const {

@@ -28,8 +28,7 @@ Cut added_to(const Cut& parent, const Cut& cut, const std::set<kafka::Uuid>& pur
     const auto nothing = std::make_shared<const Image>();
     Cut added{.name = cut.name, .header = cut.header};
     for (const auto& [id, topic] : cut.topics) {
-        const auto found = parent.topics.find(id);
-        const Topic* before = found == parent.topics.end() ? nullptr : found->second.get();
+        const Topic* before = value_or(parent.topics, id, nullptr).get();
         if (before == topic.get() || purged.contains(id)) {
             continue;
         }

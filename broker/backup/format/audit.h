@@ -30,6 +30,7 @@ class Audit {
     // The next run reads these objects in any case.
     void suspect(const std::set<ObjectId>& objects);
     bool is_within_pass() const { return x_place.has_value(); }
+    std::uint64_t pass_bytes() const { return x_sample.pass_bytes; }
     std::size_t object_count() const { return x_present->size(); }
 
  private:

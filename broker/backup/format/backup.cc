@@ -27,11 +27,6 @@ Job<std::string> read_marker(bucket::StoreAccess& store, std::string key) {
 
 }  // namespace
 
-bool is_damage(const Error& error) {
-    return error.code == Errc::not_found || error.code == Errc::malformed ||
-           error.code == Errc::too_large;
-}
-
 // The name of a damaged marker is the id too, unless that has unusual letters.
 Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store) {
     std::vector<std::string> ids;
@@ -55,9 +50,8 @@ Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store) {
 }
 
 Job<> Backup::mark() const {
-    const auto read = co_await read_marker(*x_store, x_keys.marker());
-    if (read || !is_damage(read.error())) {
-        co_return read ? Status() : fail(read.error());
+    if (CO_TRY(if_intact(co_await read_marker(*x_store, x_keys.marker())))) {
+        co_return {};
     }
     const Bytes marker = wrap(kMarkerMagic, {}, kafka::BackupMarker{x_cluster_id});
     co_return co_await x_store->put(x_keys.marker(), SharedBytes(marker));
@@ -83,10 +77,7 @@ Job<std::vector<CutName>> Backup::list_cuts(std::string prefix) const {
 }
 
 Job<std::vector<CutName>> Backup::list_kept() const {
-    const auto marker = co_await read_marker(*x_store, x_keys.marker());
-    if (!marker && !is_damage(marker.error())) {
-        co_return fail(marker.error());
-    }
+    CO_TRY(if_intact(co_await read_marker(*x_store, x_keys.marker())));
     auto cuts = CO_TRY(co_await list_cuts(x_keys.cuts()));
     const Window kept = CO_TRY(co_await window());
     std::erase_if(cuts, [&](const CutName& cut) { return !kept.keeps(cut.number); });
@@ -129,13 +120,6 @@ Job<Cut> Backup::load(CutName name, TopicFilter wanted,
         }
     }
     co_return std::move(*cut);
-}
-
-Job<Cut> Backup::load_without_purged(CutName name, TopicFilter wanted) const {
-    Cut cut = CO_TRY(co_await load(name, std::move(wanted)));
-    const auto purged = CO_TRY(co_await list_purged());
-    std::erase_if(cut.topics, [&](const auto& topic) { return purged.contains(topic.first); });
-    co_return cut;
 }
 
 Job<std::set<kafka::Uuid>> Backup::list_purged() const {

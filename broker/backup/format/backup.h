@@ -9,11 +9,24 @@
 
 namespace millrace::broker::archive {
 
+using bucket::about_object;
 using jobs::Future;
 using jobs::Job;
 
 // Whether an error says that an object is missing or altered, which no retry mends.
-bool is_damage(const Error& error);
+inline bool is_damage(const Error& error) {
+    return error.code == Errc::not_found || error.code == Errc::malformed ||
+           error.code == Errc::too_large;
+}
+
+// Nothing in place of such an error.
+template <class T>
+Result<std::optional<T>> if_intact(Result<T> read) {
+    if (!read && is_damage(read.error())) {
+        return std::optional<T>();
+    }
+    return std::optional(TRY(std::move(read)));
+}
 
 // The ids of the clusters that have a backup. Errors: also unsupported.
 Job<std::vector<std::string>> list_backups(bucket::StoreAccess& store);
@@ -34,11 +47,10 @@ class Backup {
     // In ascending order. The second leaves out those that are condemned.
     Job<std::vector<CutName>> list_cuts(std::string prefix) const;
     Job<std::vector<CutName>> list_kept() const;
-    // Errors of the next three: also not_found, malformed and unsupported. `each` sees the cuts that
+    // Errors of the next two: also not_found, malformed and unsupported. `each` sees the cuts that
     // this one builds on, and then the cut itself.
     Job<Cut> load(CutName name, TopicFilter wanted = nullptr,
                   std::function<Job<>(const Cut&)> each = nullptr) const;
-    Job<Cut> load_without_purged(CutName name, TopicFilter wanted = nullptr) const;
     // It reads one object, so the defaults may be missing.
     Job<kafka::CutHeader> read_header(CutName name) const;
     Job<std::set<kafka::Uuid>> list_purged() const;
@@ -66,11 +78,5 @@ class Backup {
     std::string x_cluster_id;
     Keys x_keys;
 };
-
-// Puts the key of the object before the message of an error that its content has caused.
-template <class T>
-Result<T> about_object(const std::string& key, Result<T> result) {
-    return with_context("the object " + key + " cannot be used", std::move(result));
-}
 
 }  // namespace millrace::broker::archive

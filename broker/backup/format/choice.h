@@ -18,6 +18,14 @@ struct Currency {
 // A time that is this far beyond the latest one comes from a wrong clock, and is passed over.
 inline constexpr std::int64_t kImplausibleLeadMs = 86'400'000;
 
+inline constexpr std::int64_t kUsualIntervalMs = 10'000;
+
+// So much time between two rounds of the controller does not count as a gap.
+inline std::int64_t round_millis_max(const kafka::CutHeader& header) {
+    const std::int64_t interval = header.interval_ms < 0 ? kUsualIntervalMs : header.interval_ms;
+    return 2 * std::min(interval, kImplausibleLeadMs) + to_millis(2s);
+}
+
 struct WantedCut {
     std::int64_t number = -1;
     std::int64_t time_ms = -1;

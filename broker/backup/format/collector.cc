@@ -105,11 +105,8 @@ Job<> Collector::read_pins(CutNames cuts) {
 // A spared cut that cannot be read is of no use, and must not stop the window.
 Job<> Collector::read_spared(CutNames cuts, std::int64_t number) {
     for (const CutName& name : std::ranges::equal_range(cuts, number, {}, &CutName::number)) {
-        const auto cut = co_await x_backup.load(name);
-        if (cut) {
+        if (const auto cut = CO_TRY(if_intact(co_await x_backup.load(name)))) {
             need(*cut, false, false);
-        } else if (!is_damage(cut.error())) {
-            co_return fail(cut.error());
         }
     }
     co_return {};
@@ -200,7 +197,7 @@ Job<> Collector::sweep_tiered(PartitionId id, const TieredNeeds& needs) {
         }
     }));
     x_result.deleted_count += names.size();
-    co_return co_await x_backup.store().remove(prefix, std::move(names));
+    co_return co_await x_backup.store().remove(prefix, names);
 }
 
 Job<Collection> Collector::run(CollectorOrder order) {
@@ -212,9 +209,9 @@ Job<Collection> Collector::run(CollectorOrder order) {
         co_return std::move(x_result);
     }
     // The controller's check reports a damaged cut, and the window waits for the next full one.
-    const auto oldest = co_await x_backup.load(*order.oldest);
+    const auto oldest = CO_TRY(if_intact(co_await x_backup.load(*order.oldest)));
     if (!oldest) {
-        co_return is_damage(oldest.error()) ? Result<Collection>(x_result) : fail(oldest.error());
+        co_return std::move(x_result);
     }
     x_result.oldest_kept = order.oldest;
     x_oldest_number = order.oldest->number;

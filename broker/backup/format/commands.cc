@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/backup/format/catalogue.h"
+#include "broker/backup/format/purge.h"
 #include "lib/kafka/backup_terms.h"
 
 namespace millrace::broker::archive {
@@ -135,7 +136,8 @@ Job<Response> unpin_owner(Backup backup, std::string owner) {
 
 }  // namespace
 
-Job<Response> run_command(bucket::StoreAccess& store, std::string own_cluster_id, Command command,
+Job<Response> run_command(bucket::StoreAccess& store, runtime::Loop& loop,
+                          std::string own_cluster_id, Command command,
                           std::shared_ptr<Progress> progress, Keyring* keys, Currency own) {
     using enum kafka::BackupAction;
     const auto action = static_cast<kafka::BackupAction>(command.action);
@@ -153,6 +155,10 @@ Job<Response> run_command(bucket::StoreAccess& store, std::string own_cluster_id
             progress->damaged.clear();
         }
         co_return response;
+    }
+    const auto pins = CO_TRY(co_await backup.list_pins());
+    if (std::ranges::count(pins, command.owner, &Pin::owner) > 0) {
+        CO_TRY(co_await check_no_answer(store, loop, command.owner));
     }
     co_return co_await unpin_owner(backup, command.owner);
 }

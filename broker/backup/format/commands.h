@@ -10,7 +10,7 @@ namespace millrace::broker::archive {
 
 // own_cluster_id is empty without a cluster. Damage that verify finds is no error. With keys,
 // verify also opens the metadata.
-Job<kafka::RunBackupCommandResponse> run_command(bucket::StoreAccess& store,
+Job<kafka::RunBackupCommandResponse> run_command(bucket::StoreAccess& store, runtime::Loop& loop,
                                                  std::string own_cluster_id, Command command,
                                                  std::shared_ptr<Progress> progress,
                                                  Keyring* keys = nullptr, Currency own = {});

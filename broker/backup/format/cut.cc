@@ -30,7 +30,7 @@ void combine_numbers(Image& image, const Image& parent) {
     image.tier.end_offset ^= parent.tier.end_offset;
 }
 
-Change change_of(std::size_t index, const Image& image, const Image* before) {
+Change change_of(std::size_t index, const Image& image, const Image* before, bool is_plain) {
     Change change{.index = static_cast<std::int32_t>(index), .image = image};
     if (before != nullptr && !image.pieces.empty()) {
         const auto from = std::ranges::lower_bound(before->pieces, image.pieces.front().base_offset,
@@ -41,7 +41,7 @@ Change change_of(std::size_t index, const Image& image, const Image* before) {
         change.kept_count = static_cast<std::int32_t>(added.first - pieces.begin());
         pieces = std::vector(added.first, pieces.end());
     }
-    if (before != nullptr) {
+    if (before != nullptr && !is_plain) {
         change.is_relative = true;
         combine_numbers(change.image, *before);
     }
@@ -65,10 +65,12 @@ Result<Message> read_frame(wire::Reader& in) {
     return Message::decode(content, 1);
 }
 
-// Neither the writer nor a reader has more than one block uncompressed.
-class CutBlockWriter {
- public:
-    explicit CutBlockWriter(wire::Writer& out) : x_out(out) {}
+// Neither the writer nor a reader has more than one block uncompressed. A plain cut is one block.
+struct CutBlockWriter {
+    wire::Writer& out;
+    bool is_plain = false;
+    kafka::CutBlock block = {};
+    std::size_t entries = 0;
 
     void add(const kafka::Uuid& id, const Topic& topic, const Topic* before) {
         const StoredTopic outline{id,
@@ -77,7 +79,7 @@ class CutBlockWriter {
                                   static_cast<std::int32_t>(topic.partitions.size()),
                                   topic.settings,
                                   {}};
-        x_block.topics.push_back(outline);
+        block.topics.push_back(outline);
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             const Image* was = before != nullptr && i < before->partitions.size()
                                    ? before->partitions[i].get()
@@ -85,27 +87,22 @@ class CutBlockWriter {
             if (was == topic.partitions[i].get()) {
                 continue;
             }
-            if (x_entries >= kEntriesPerBlock) {
+            if (entries >= kEntriesPerBlock && !is_plain) {
                 flush();
-                x_block.topics.push_back(outline);
+                block.topics.push_back(outline);
             }
-            Change change = change_of(i, *topic.partitions[i], was);
-            x_entries += 1 + change.image.pieces.size();
-            x_block.topics.back().changes.push_back(std::move(change));
+            Change change = change_of(i, *topic.partitions[i], was, is_plain);
+            entries += 1 + change.image.pieces.size();
+            block.topics.back().changes.push_back(std::move(change));
         }
     }
 
     void flush() {
-        if (!x_block.topics.empty()) {
-            write_frame(x_out, std::exchange(x_block, {}));
+        if (!block.topics.empty()) {
+            write_frame(out, std::exchange(block, {}));
         }
-        x_entries = 0;
+        entries = 0;
     }
-
- private:
-    wire::Writer& x_out;
-    kafka::CutBlock x_block;
-    std::size_t x_entries = 0;
 };
 
 void add_stored_topics(kafka::CutBody& body, std::vector<StoredTopic> topics,
@@ -230,27 +227,33 @@ const Topic* Cut::find(std::string_view topic) const {
     return nullptr;
 }
 
-Bytes encode_cut(const Cut& cut, const Cut* parent) {
+Bytes encode_cut(const Cut& cut, const Cut* parent, bool is_plain) {
     const Cut nothing;
     const Cut& base = parent == nullptr ? nothing : *parent;
     kafka::CutBody body{
         .name = cut.name.to_string(),
         .parent = parent == nullptr ? "" : parent->name.to_string(),
         .header = cut.header,
-        .keeps_defaults = cut.header.defaults == base.header.defaults,
+        .keeps_defaults = !is_plain && cut.header.defaults == base.header.defaults,
         .departures = {cut.departures.begin() + std::ssize(base.departures), cut.departures.end()}};
     if (body.keeps_defaults) {
         body.header.defaults.clear();
     }
-    wire::Writer out = bucket::begin_envelope(kCutMagic, cut.name.stamp(), kCompressedEnvelope);
-    write_frame(out, body);
-    CutBlockWriter blocks(out);
+    wire::Writer out =
+        bucket::begin_envelope(kCutMagic, cut.name.stamp(), is_plain ? 1 : kCompressedEnvelope);
+    if (!is_plain) {
+        write_frame(out, body);
+    }
+    CutBlockWriter blocks{out, is_plain};
     for (const auto& [id, topic] : cut.topics) {
-        const auto found = base.topics.find(id);
-        const Topic* before = found == base.topics.end() ? nullptr : found->second.get();
+        const Topic* before = value_or(base.topics, id, nullptr).get();
         if (before != topic.get()) {
             blocks.add(id, *topic, before);
         }
+    }
+    if (is_plain) {
+        body.topics = std::exchange(blocks.block.topics, {});
+        body.encode(out, 0);
     }
     blocks.flush();
     return bucket::end_envelope(std::move(out));

@@ -10,6 +10,7 @@
 #include "broker/backup/format/archive.h"
 #include "broker/backup/format/names.h"
 #include "broker/tier/format/envelope.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::archive {
 
@@ -69,7 +70,8 @@ inline bool no_topic(const kafka::Uuid& /*id*/, std::string_view /*name*/) {
 }
 
 // The parent is null for a full cut. The departures of a cut begin with those of its parent.
-Bytes encode_cut(const Cut& cut, const Cut* parent);
+// Releases before format 12 read only a plain cut, which lacks the fields of version 1.
+Bytes encode_cut(const Cut& cut, const Cut* parent, bool is_plain = false);
 // Errors of the next three: malformed, unsupported. The first one may leave the topics out.
 Result<kafka::CutBody> decode_cut_head(BytesView bytes, const CutName& name);
 Result<kafka::CutBody> decode_cut(BytesView bytes, const CutName& name,

@@ -142,8 +142,7 @@ Job<> CutCheck::read_object(const WantedObject& object) {
     bucket::StoreAccess& store = x_backup.store();
     const std::uint64_t needed = end_of_pieces(object.pieces);
     if (x_depth == Depth::sizes) {
-        const std::uint64_t size = CO_TRY(co_await Future<std::uint64_t>(
-            [&](const auto& done) { store.store().size_of(object.key, done); }));
+        const std::uint64_t size = CO_TRY(co_await store.size_of(object.key));
         co_return size < needed ? wrong_size(object.key, size, needed) : Status();
     }
     std::uint64_t first = 0;
@@ -182,16 +181,8 @@ Job<> CutCheck::check_segment(const TieredPart& part, bucket::RemoteSegment segm
         const SharedBytes bytes = CO_TRY(co_await part.read_blocks(segment, blocks));
         x_progress->done_bytes += static_cast<std::int64_t>(bytes.size());
     }
-    CO_TRY(co_await check_state(part, segment));
+    CO_TRY(co_await x_backup.store().read_state(part.key_of(segment), segment));
     x_intact_segments.insert(segment.stamp);
-    co_return {};
-}
-
-Job<> CutCheck::check_state(const TieredPart& part, bucket::RemoteSegment segment) {
-    const std::string key = part.key_of(segment);
-    const SharedBytes state = CO_TRY(co_await x_backup.store().get_range(
-        key, {segment.bytes + segment.index_bytes, segment.state_bytes}));
-    CO_TRY(about_object(key, bucket::decode_state(state.view(), segment.stamp)));
     co_return {};
 }
 
@@ -231,8 +222,9 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
             x_progress->total_bytes += static_cast<std::int64_t>(segment.bytes);
             unread.push_back(segment);
         } else if (segment.end_offset == adopted_end) {
+            const auto read = co_await x_backup.store().read_state(key, segment);
             CO_TRY(
-                note_tiered(co_await check_state(*part, segment), wanted, &segment, spoiled_from));
+                note_tiered(read ? Status() : fail(read.error()), wanted, &segment, spoiled_from));
         }
     }
     for (const bucket::RemoteSegment& segment : unread) {
@@ -247,12 +239,14 @@ Job<> CutCheck::check_tiered(WantedTier wanted, std::int64_t spoiled_from) {
 
 Job<Findings> CutCheck::check(CutName name) {
     x_findings = {};
-    const auto cut = co_await x_backup.load_without_purged(
-        name, x_topic_id.is_zero() ? TopicFilter() : only_topic(x_topic_id));
+    auto cut =
+        co_await x_backup.load(name, x_topic_id.is_zero() ? TopicFilter() : only_topic(x_topic_id));
     if (!cut) {
         CO_TRY(note(fail(cut.error()), name.number));
         co_return x_findings;
     }
+    const auto purged = CO_TRY(co_await x_backup.list_purged());
+    std::erase_if(cut->topics, [&](const auto& topic) { return purged.contains(topic.first); });
     co_return co_await check(*cut);
 }
 

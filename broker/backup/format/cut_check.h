@@ -80,7 +80,6 @@ class CutCheck {
     Job<> check_object(const WantedObject& object);
     Job<> read_object(const WantedObject& object);
     Job<> check_tiered(WantedTier wanted, std::int64_t spoiled_from);
-    Job<> check_state(const TieredPart& part, bucket::RemoteSegment segment);
     Job<> check_segment(const TieredPart& part, bucket::RemoteSegment segment);
 
     Backup x_backup;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "broker/backup/format/choice.h"
+
 #include "lib/base/check.h"
 
 namespace millrace::broker::archive {
@@ -287,6 +289,25 @@ bool has_news(const Cut& earlier, const Cut& later, const std::set<kafka::Uuid>&
     };
     return earlier.metadata() != later.metadata() ||
            !std::ranges::equal(earlier.topics, later.topics, is_alike);
+}
+
+void note_gap(const Cut& before, Cut& cut) {
+    constexpr std::size_t kGapsMax = 16;  // older ones are joined
+    auto& gaps = cut.header.gaps;
+    const std::int64_t from = std::max(before.name.time_ms, cut.header.previous_until_ms);
+    const std::int64_t to = cut.name.time_ms;
+    const bool is_late = to - from > round_millis_max(cut.header) && has_news(before, cut, {});
+    // A gap that ends in the future comes from a clock that has been corrected.
+    if (!gaps.empty() && to > gaps.back().from_ms &&
+        (!before.name.is_whole || to < gaps.back().to_ms)) {
+        gaps.back().to_ms = to;
+    } else if (from >= 0 && (!before.name.is_whole || !cut.name.is_whole || is_late)) {
+        gaps.push_back({std::min(from, to), to});
+    }
+    if (gaps.size() > kGapsMax) {
+        gaps[1].from_ms = std::min(gaps[0].from_ms, gaps[1].from_ms);
+        gaps.erase(gaps.begin());
+    }
 }
 
 void forget_objects(Cut& cut, const std::set<ObjectId>& lost) {

@@ -94,6 +94,9 @@ class CutDraft {
 // ignored topics do not count.
 bool has_news(const Cut& earlier, const Cut& later, const std::set<kafka::Uuid>& ignored);
 
+// Notes in a named cut if no whole one shows the time since the cut before it.
+void note_gap(const Cut& before, Cut& cut);
+
 // Drops what lies in lost objects from all partitions but the missed ones, whose logs may be gone.
 void forget_objects(Cut& cut, const std::set<ObjectId>& lost);
 

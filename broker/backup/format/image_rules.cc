@@ -105,13 +105,10 @@ std::int64_t compacted_end(const Image& image) {
     return std::max(image.frozen_end, image.horizon);
 }
 
-// A log that is smaller than its pieces has been compacted. In a larger one, the records outside
-// the cut can hide that.
+// Even a log that is larger than its pieces may have been compacted, since it goes on after the cut.
 bool is_compaction_due(const Image& image, const Position& position, const RewriteClock& clock) {
-    const auto bytes = static_cast<std::int64_t>(piece_bytes(image));
-    return position.is_compacted && bytes != position.log_bytes &&
-           renewal_age(image, clock) >
-               clock.retention_ms / (bytes > position.log_bytes ? kRenewalsPerWindow : 1);
+    return position.is_compacted && std::cmp_not_equal(piece_bytes(image), position.log_bytes) &&
+           renewal_age(image, clock) > clock.retention_ms / kRenewalsPerWindow;
 }
 
 bool is_whole_log_due(const Image& image, const Position& position, const RewriteClock& clock) {

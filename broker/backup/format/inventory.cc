@@ -51,12 +51,13 @@ Inventory::Sample Inventory::choose(const Inventory& before, std::optional<Place
     Sample sample;
     std::ranges::sort(x_entries, std::greater(), &Entry::place);
     for (std::uint64_t spent = 0; Entry & entry : x_entries) {
+        sample.pass_bytes += std::max(entry.size, kRequestBytes);
         if (place && entry.place() >= *place) {
             continue;
         }
         if (spent > budget) {
             sample.reached = place;
-            break;
+            continue;
         }
         spent += std::max(entry.size, kRequestBytes);
         entry.is_chosen = true;

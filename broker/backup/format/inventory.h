@@ -23,6 +23,7 @@ class Inventory {
         // Of the objects that have changed or vanished, and of new metadata.
         std::set<std::int64_t> suspect_births = {};
         std::int64_t last_vanished_cut = -1;
+        std::uint64_t pass_bytes = 0;  // what a whole pass takes from the budgets
     };
 
     void add(const Keys& keys, const object_store::Object& object);

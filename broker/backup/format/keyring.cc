@@ -66,11 +66,6 @@ Job<Bytes> Keyring::decrypt(Backup backup, Bytes sealed) {
                     fingerprint_of(keys.front()), backup.cluster_id()));
 }
 
-Job<Bytes> Keyring::open(Backup backup, ObjectId metadata) {
-    Bytes sealed = CO_TRY(co_await backup.read_metadata(metadata));
-    co_return co_await decrypt(backup, std::move(sealed));
-}
-
 std::string key_disagreement(const Fingerprints& brokers) {
     for (const auto& [id, keys] : brokers) {
         for (const auto& [other_id, others] : brokers) {

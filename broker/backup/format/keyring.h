@@ -15,9 +15,7 @@ class Keyring {
 
     // The key for new cuts is the first one. Errors: invalid_argument (there is no secret).
     Job<std::vector<std::string>> keys_for(Backup backup);
-    // Returns an encoded CutMetadata. Errors: also invalid_argument (no key fits).
-    Job<Bytes> open(Backup backup, ObjectId metadata);
-    // Errors: invalid_argument.
+    // Returns an encoded CutMetadata. Errors: invalid_argument (no key fits).
     Job<Bytes> decrypt(Backup backup, Bytes sealed);
 
  private:

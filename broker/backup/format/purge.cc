@@ -15,7 +15,6 @@ namespace {
 
 constexpr std::size_t kPacksAtOnce = 4;
 constexpr std::uint64_t kPackTailBytes = 256 << 10;  // the index of 10,000 pieces
-constexpr std::int64_t kUsualIntervalMillis = 10'000;
 constexpr std::int64_t kWatchedIntervalMillisMin = 500;
 constexpr std::int64_t kWatchedIntervalMillisMax = 30'000;
 constexpr int kAnswerSeconds = 11;  // a controller lists the calls every five seconds or more often
@@ -23,10 +22,7 @@ constexpr int kAnswerSeconds = 11;  // a controller lists the calls every five s
 Job<> check_no_pin(const Backup& backup, kafka::Uuid id) {
     const auto pins = CO_TRY(co_await backup.list_pins());
     for (const Pin& pin : pins) {
-        const auto cut = co_await backup.load(pin.cut, only_topic(id));
-        if (!cut && !is_damage(cut.error())) {
-            co_return fail(cut.error());
-        }
+        const auto cut = CO_TRY(if_intact(co_await backup.load(pin.cut, only_topic(id))));
         if (!cut || !cut->topics.contains(id)) {
             continue;
         }
@@ -128,7 +124,7 @@ Job<> mark_as_purged(const Backup& backup, kafka::Uuid id) {
     co_return unpinned;
 }
 
-// Also discards the unfinished uploads of tiered storage. The window stays.
+// The window stays, unless the prefix is its own.
 Job<std::size_t> remove_below(const Backup& backup, std::string prefix) {
     std::vector<std::string> keys;
     const std::string window = backup.keys().condemned();
@@ -137,13 +133,6 @@ Job<std::size_t> remove_below(const Backup& backup, std::string prefix) {
             keys.push_back(object.key);
         }
     }));
-    for (const std::string& key : keys) {
-        const std::string partition = key.substr(0, key.rfind('/', key.rfind('/') - 1) + 1);
-        const auto name = bucket::parse_key(partition, key);
-        if (name && name->kind == bucket::ObjectKind::upload) {
-            CO_TRY(co_await backup.store().remove(partition, {*name}));
-        }
-    }
     CO_TRY(co_await backup.store().remove_keys(keys));
     co_return keys.size();
 }
@@ -163,7 +152,6 @@ class Eraser {
     Status check_deleted(const kafka::CutDeparture& topic, const CutName& newest) const;
     Result<kafka::CutDeparture> choose_topic(const Catalogue& catalogue,
                                              const std::set<kafka::Uuid>& purged);
-    Job<> check_no_answer() const;
     Job<> check_silent() const;
     Job<> check_unpinned() const;
     Job<> purge(Progress& progress);
@@ -241,48 +229,17 @@ Result<kafka::CutDeparture> Eraser::choose_topic(const Catalogue& catalogue,
                     x_command.topic));
 }
 
-// A cluster with tiered topics answers the roll call even if it is idle, or has no backup any more.
-Job<> Eraser::check_no_answer() const {
-    const std::string prefix = bucket::writers_prefix(x_backup.cluster_id());
-    bucket::StoreAccess& store = x_backup.store();
-    bucket::MarkNames marks;
-    const auto note = [&](const auto& object) { marks.emplace(last_part(object.key)); };
-    CO_TRY(co_await store.visit(prefix, note));
-    if (marks.empty()) {
-        co_return {};
-    }
-    const std::string call =
-        bucket::mark_name(bucket::compare_roll({}, marks).next_number, x_loop.random().next());
-    const std::string answer = call + std::string(bucket::kAnswerSuffix);
-    CO_TRY(co_await store.put(prefix + call, {}));
-    for (int seconds = 0; seconds < kAnswerSeconds && !marks.contains(answer); ++seconds) {
-        CO_TRY(co_await jobs::after(x_loop, 1s));
-        CO_TRY(co_await store.visit(prefix, note));
-    }
-    CO_TRY(co_await store.remove_keys({prefix + call, prefix + answer}));
-    if (!marks.contains(answer)) {
-        co_return {};
-    }
-    co_return fail(Errc::invalid_argument,
-                   fmt::format("nothing is erased, because the cluster {} is running, and uses its "
-                               "tiered records",
-                               x_backup.cluster_id()));
-}
-
 // It watches for two intervals, which needs no clock of that cluster. An idle one takes no cuts.
 Job<> Eraser::check_silent() const {
     if (!is_own()) {
-        CO_TRY(co_await check_no_answer());
+        CO_TRY(co_await check_no_answer(x_backup.store(), x_loop, x_backup.cluster_id()));
     }
     if (x_cuts.empty()) {
         co_return {};
     }
-    const auto header = co_await x_backup.read_header(x_cuts.back());
-    if (!header && !is_damage(header.error())) {
-        co_return fail(header.error());
-    }
+    const auto header = CO_TRY(if_intact(co_await x_backup.read_header(x_cuts.back())));
     const std::int64_t interval_ms =
-        std::clamp(header && header->interval_ms > 0 ? header->interval_ms : kUsualIntervalMillis,
+        std::clamp(header && header->interval_ms > 0 ? header->interval_ms : kUsualIntervalMs,
                    kWatchedIntervalMillisMin, kWatchedIntervalMillisMax);
     CO_TRY(co_await jobs::after(x_loop, 2ms * interval_ms));
     const auto cuts = CO_TRY(co_await x_backup.list_kept());
@@ -418,6 +375,33 @@ Job<std::vector<std::string>> Eraser::run(Progress& progress) {
 }
 
 }  // namespace
+
+Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string cluster_id) {
+    const std::string prefix = bucket::writers_prefix(cluster_id);
+    bucket::MarkNames marks;
+    const auto note = [&](const auto& object) { marks.emplace(last_part(object.key)); };
+    CO_TRY(co_await store.visit(prefix, note));
+    if (marks.empty()) {
+        co_return {};
+    }
+    const std::string call =
+        bucket::mark_name(bucket::compare_roll({}, marks).next_number, loop.random().next());
+    const std::string answer = call + std::string(bucket::kAnswerSuffix);
+    CO_TRY(co_await store.put(prefix + call, {}));
+    for (int seconds = 0; seconds < kAnswerSeconds && !marks.contains(answer); ++seconds) {
+        CO_TRY(co_await jobs::after(loop, 1s));
+        CO_TRY(co_await store.visit(prefix, note));
+    }
+    CO_TRY(co_await store.remove_keys({prefix + call, prefix + answer}));
+    if (!marks.contains(answer)) {
+        co_return {};
+    }
+    co_return fail(
+        Errc::invalid_argument,
+        fmt::format("nothing is changed, because the cluster {} is running, and uses its "
+                    "tiered records",
+                    cluster_id));
+}
 
 bool is_erasure(const Command& command) {
     const auto action = static_cast<kafka::BackupAction>(command.action);

@@ -16,6 +16,9 @@ struct OwnCluster {
     std::function<void(const std::string& cluster_id)> on_begin = [](const std::string& /*id*/) {};
 };
 
+// A cluster with tiered topics answers the roll call even if it is idle, or has no backup any more.
+Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string cluster_id);
+
 bool is_erasure(const Command& command);
 // It can be run again after a failure. Errors: also not_found; invalid_argument (the topic or the
 // cluster exists, or a restore needs it).

@@ -18,14 +18,6 @@ constexpr std::size_t kLatestCutsTried = 4;
 constexpr std::size_t kChoicesShown = 10;
 constexpr std::string_view kSpanMagic = "MILLSPAN";
 constexpr std::uint64_t kSpanBytesMax = 4096;
-constexpr std::int64_t kUsualIntervalMs = 10'000;
-// A round of the controller may be this late without counting as a gap.
-constexpr std::int64_t kRoundDelayMs = 2'000;
-
-std::int64_t interval_of(const kafka::CutHeader& header) {
-    return header.interval_ms < 0 ? kUsualIntervalMs
-                                  : std::min(header.interval_ms, kImplausibleLeadMs);
-}
 
 bool has_all_of(const Cut& cut, const kafka::Uuid& id, const Command& command) {
     const auto is_complete = [&](std::string_view name) {
@@ -54,10 +46,8 @@ std::vector<CutName> candidates_up_to(CutNames cuts, std::int64_t number) {
 }
 
 Job<Currency> read_currency(const Backup& backup) {
-    const auto bytes = co_await backup.store().get(backup.keys().current(), kSpanBytesMax);
-    if (!bytes && !is_damage(bytes.error())) {
-        co_return fail(bytes.error());
-    }
+    const auto bytes =
+        CO_TRY(if_intact(co_await backup.store().get(backup.keys().current(), kSpanBytesMax)));
     const auto span = unwrap<kafka::CutSpan>(kSpanMagic, {}, bytes ? bytes->view() : BytesView());
     co_return span ? Currency{CutName::parse(span->cut).value_or(CutName()), span->until_ms}
                    : Currency();
@@ -104,13 +94,7 @@ class CutSelector {
     bool is_by_time() const { return x_command.time_ms >= 0 && x_command.cut < 0; }
     bool wants_latest() const { return x_command.time_ms < 0 && x_command.cut < 0; }
 
-    Status object(const std::string& why) {
-        if (x_command.action != std::to_underlying(kafka::BackupAction::verify)) {
-            return fail(Errc::not_found, why);
-        }
-        x_found.notes.push_back("A restore would be refused: " + why + ".");
-        return {};
-    }
+    static Status object(const std::string& why) { return fail(Errc::not_found, why); }
 
     // The currency was read before the listing, so its cut had been stored by then.
     Status check_none_vanished() {
@@ -151,16 +135,15 @@ class CutSelector {
     Job<std::vector<kafka::CutDeparture>> find_namesakes() {
         const Cut& anchor = *CO_TRY(co_await load(x_latest));
         const kafka::Uuid id = topic_named(anchor, x_command.topic);
-        std::vector<kafka::CutDeparture> found;
+        const Catalogue deleted{.topics = {anchor.departures.rbegin(), anchor.departures.rend()}};
+        auto found = deleted.named(x_command.topic);
         if (wants_latest() &&
-            (!anchor.header.void_ranges.empty() ||
-             (id.is_zero() && departures_named(anchor, x_command.topic).empty()))) {
+            (!anchor.header.void_ranges.empty() || (id.is_zero() && found.empty()))) {
             found = CO_TRY(co_await read_catalogue(x_backup, x_found.cuts)).named(x_command.topic);
-        } else if (x_command.cut < 0) {
-            found = departures_named(anchor, x_command.topic);
         }
         std::erase_if(found, [&](const auto& gone) {
-            return gone.topic_id == id || gone.last_number < x_found.cuts.front().number;
+            return x_command.cut >= 0 || gone.topic_id == id ||
+                   gone.last_number < x_found.cuts.front().number;
         });
         if (!id.is_zero()) {
             found.insert(found.begin(), {id, anchor.topics.at(id)->name, x_latest.number, -1});
@@ -223,11 +206,10 @@ class CutSelector {
 
     // A damaged cut may have had anything. Damage of the earlier one is left to its check.
     Job<bool> may_have_more(CutName later, CutName earlier) {
-        const auto first = co_await load(earlier);
-        const auto second = first ? co_await load(later) : first;
-        if (!second) {
-            co_return is_damage(second.error()) ? Result<bool>(first.has_value())
-                                                : fail(second.error());
+        const auto first = CO_TRY(if_intact(co_await load(earlier)));
+        const auto second = CO_TRY(if_intact(co_await load(later)));
+        if (!first || !second) {
+            co_return first.has_value();
         }
         const Cut& after = **second;
         const kafka::Uuid& id = x_found.topic_id;
@@ -243,20 +225,13 @@ class CutSelector {
              has_more(after, **first, groups));
     }
 
-    // The backup of a cluster whose brokers fail one by one ends with a few partial cuts. Whoever
-    // asks for its latest whole cut loses no more by them than by the usual delay of a cut.
     Job<> check_later_cuts() {
-        constexpr std::int64_t kLastIntervals = 3;
         const bool loses = CO_TRY(co_await may_have_more(x_latest, x_found.cut));
         const std::string later = fmt::format(
             "cuts after {}, up to {}, are partial{}", x_found.cut.describe(), x_latest.describe(),
             loses ? ", and have changes that it lacks"
                   : ", and add no record, but may have deletions or other settings");
-        const Shared<Cut>& chosen = x_loaded[x_found.cut];
-        if (!loses ||
-            (wants_latest() && x_command.topic.empty() &&
-             std::abs(x_latest.time_ms - x_found.cut.time_ms) <
-                 std::max(kLastIntervals * interval_of(chosen->header), kUsualIntervalMs))) {
+        if (!loses) {
             x_found.notes.push_back("The " + later + ". --allow-partial takes the last of them.");
             co_return {};
         }
@@ -265,22 +240,14 @@ class CutSelector {
             later, x_found.cut.number));
     }
 
-    // Nothing if the cut is damaged.
-    Job<std::optional<kafka::CutHeader>> header_of(CutName name) const {
-        auto header = co_await x_backup.read_header(name);
-        if (!header && is_damage(header.error())) {
-            co_return std::optional<kafka::CutHeader>();
-        }
-        co_return std::optional(CO_TRY(std::move(header)));
-    }
-
     // A cut stands for the time from its own until it was last seen to be current.
     Job<> check_span() {
         if (!is_by_time()) {
             co_return {};
         }
         const std::int64_t time_ms = x_command.time_ms;
-        const auto own = CO_TRY(co_await header_of(x_latest)).value_or(kafka::CutHeader());
+        const auto own =
+            CO_TRY(if_intact(co_await x_backup.read_header(x_latest))).value_or(kafka::CutHeader());
         if (own.previous_until_ms >= time_ms && own.previous_until_ms > x_latest.time_ms &&
             own.previous_until_ms - kImplausibleLeadMs < time_ms) {
             co_return object(fmt::format(
@@ -292,7 +259,7 @@ class CutSelector {
         if (next == x_found.cuts.end()) {
             co_return {};
         }
-        const auto header = CO_TRY(co_await header_of(*next));
+        const auto header = CO_TRY(if_intact(co_await x_backup.read_header(*next)));
         const std::int64_t until = std::max(
             {x_latest.time_ms, x_current.cut == x_latest ? x_current.until_ms : -1,
              header && header->previous_number == x_latest.number ? header->previous_until_ms
@@ -304,7 +271,7 @@ class CutSelector {
                 return std::tuple(cut.time_ms <= time_ms, !cut.is_whole,
                                   cut.is_whole ? cut.time_ms : -cut.number);
             });
-        if (time_ms - until <= (lacks_cuts ? 0 : 2 * interval_of(own) + kRoundDelayMs) ||
+        if (time_ms - until <= (lacks_cuts ? 0 : round_millis_max(own)) ||
             (!lacks_cuts && !CO_TRY(co_await may_have_more(after, x_latest)))) {
             co_return {};
         }
@@ -332,17 +299,6 @@ class CutSelector {
 };
 
 }  // namespace
-
-std::vector<kafka::CutDeparture> departures_named(const Cut& cut, std::string_view topic) {
-    std::vector<kafka::CutDeparture> found;
-    for (const kafka::CutDeparture& departure : cut.departures | std::views::reverse) {
-        if ((departure.name == topic || departure.topic_id.to_string() == topic) &&
-            !cut.topics.contains(departure.topic_id)) {
-            found.push_back(departure);
-        }
-    }
-    return found;
-}
 
 kafka::Uuid topic_named(const Cut& cut, std::string_view topic) {
     for (const auto& [id, known] : cut.topics) {

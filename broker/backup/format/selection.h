@@ -21,8 +21,8 @@ struct Selection {
 };
 
 // For a topic, that is the last cut which has all of it and the state of the transactions.
-// It refuses a restore that would get another state than the one asked for, and gives verify a note
-// instead. `own` is of the cluster that asks. Errors: also not_found.
+// It refuses to give another state than the one asked for. `own` is of the cluster that asks.
+// Errors: also not_found.
 Job<Selection> select_cut(Backup backup, Command command, Currency own = {});
 
 // What the restore of the topic with this name or id reads. That of an empty name reads all.
@@ -30,8 +30,6 @@ TopicFilter needed_topics(std::string topic, bool brings_offsets);
 // Lets others choose a cut by a time after the last one.
 Job<> write_currency(Backup backup, Currency currency);
 
-// The deleted topics that a name or an id stands for, with the latest first.
-std::vector<kafka::CutDeparture> departures_named(const Cut& cut, std::string_view topic);
 // Zero if the cut has no topic with this name or id.
 kafka::Uuid topic_named(const Cut& cut, std::string_view topic);
 

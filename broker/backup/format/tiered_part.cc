@@ -112,6 +112,9 @@ std::optional<bucket::Manifest> TieredPart::adopt(const Image& image,
                        segments_of(bucket::page_inside(manifest.current, image.start_offset)));
     bucket::cut_back(manifest.current, end,
                      segments_of(bucket::page_at(manifest.current, end - 1)));
+    const bucket::Stamp oldest = std::ranges::min(usable, {}, &bucket::RemoteSegment::stamp).stamp;
+    std::erase_if(manifest.origins,
+                  [&](const auto& origin) { return origin.below_epoch <= oldest.epoch; });
     manifest.origins.push_back({epoch_floor, x_backup.cluster_id()});
     return manifest;
 }
@@ -134,14 +137,7 @@ Job<SharedBytes> TieredPart::read_blocks(bucket::RemoteSegment segment,
     }
     const std::string key = key_of(segment);
     const SharedBytes bytes = CO_TRY(co_await x_backup.store().get_range(key, range));
-    auto checked = x_backup.store().compute<void>([bytes, taken, range]() -> Status {
-        for (const bucket::Block& block : taken) {
-            TRY(bucket::check_block(
-                block, bytes.view().subspan(block.position - range.position, block.size)));
-        }
-        return {};
-    });
-    CO_TRY(about_object(key, co_await checked));
+    CO_TRY(about_object(key, co_await x_backup.store().check_blocks(bytes, std::move(taken))));
     co_return bytes;
 }
 

@@ -67,6 +67,9 @@ Job<> CopyWatch::ask(std::int32_t broker, const Bytes& body, std::string& proble
                                   partition.problem);
             x_stall = {found->second.source, partition.end_offset};
         }
+        if (partition.end_offset < 0) {
+            co_return fail(Errc::already_exists, "it has waited for room in vain: " + problem);
+        }
     }
     co_return {};
 }

@@ -75,7 +75,8 @@ link::LinkRecords links_in(const MetadataNodes& nodes) {
 
 Job<MetadataNodes> open_metadata(BackupContext& context, archive::Backup backup,
                                  archive::ObjectId id) {
-    const Bytes plain = CO_TRY(co_await context.keyring.open(backup, id));
+    Bytes sealed = CO_TRY(co_await backup.read_metadata(id));
+    const Bytes plain = CO_TRY(co_await context.keyring.decrypt(backup, std::move(sealed)));
     auto metadata = CO_TRY(message_in<kafka::CutMetadata>(plain));
     MetadataNodes nodes;
     for (kafka::CutMetadata::Node& node : metadata.nodes) {

@@ -15,6 +15,7 @@ namespace {
 constexpr Duration kLogBusyWait = 5ms;
 constexpr Duration kAdoptionWait = 50ms;
 constexpr Duration kCopyRetry = 1s;
+constexpr int kTierPassesAwaited = 20;
 constexpr std::size_t kAppendBytesUsual = 1 << 20;
 constexpr std::uint64_t kSmallPartitionBytes = 512 << 10;
 // Followers that fell further behind would leave the ISR.
@@ -23,6 +24,12 @@ constexpr std::size_t kUnreplicatedChunksMax = 4;
 Status status_of(const log::AppendResult& result) {
     return result.ok() ? Status()
                        : fail(Errc::io_error, "cannot append to the log: " + result.message);
+}
+
+// Within this time tiered storage makes room, unless something keeps it from doing so.
+Duration room_wait_max(const settings::TierSettings& tier, const log::LogConfig& config) {
+    return kTierPassesAwaited * std::max<Duration>(tier.task_interval, 2s) +
+           1ms * std::min<std::int64_t>(config.file_delete_delay_ms, INT32_MAX);
 }
 
 bool has_no_records(const log::PartitionLog& log) {
@@ -95,8 +102,7 @@ Job<> PartitionCopy::await_adoption() {
     const std::string key =
         archive::manifest_key(x_context.services.cluster_id, x_plan.source,
                               archive::adopted_stamp(x_plan.source, x_plan.epoch_floor));
-    const auto size = co_await Future<std::uint64_t>(
-        [&](const auto& done) { x_plan.backup.store().store().size_of(key, done); });
+    const auto size = co_await x_plan.backup.store().size_of(key);
     if (!size) {
         co_return size.error().code == Errc::not_found ? Status() : fail(size.error());
     }
@@ -157,9 +163,11 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         if (const Status room = partition.log().gate().space()->check(log::SpaceUse::bulk, size);
             !room) {
             x_problem = room.error().message;
+            x_lacks_room_since = x_lacks_room_since.value_or(x_context.loop().now());
             CO_TRY(co_await jobs::after(x_context.loop(), kCopyRetry));
             continue;
         }
+        x_lacks_room_since.reset();
         CO_TRY(status_of(partition.append_copied(left.first(size), batches)));
         if (partition.log().log_end_offset() < end) {
             co_return fail(Errc::malformed,
@@ -258,7 +266,12 @@ kafka::CopyReport::Partition PartitionCopy::report() {
     replica::Partition& partition = **found;
     const log::PartitionLog& log = partition.log();
     report.end_offset = partition.high_watermark();
-    if (partition.is_under_min()) {
+    // One topic must not keep the disk of a serving cluster full. A closed cluster can wait.
+    if (x_plan.is_renamed() && x_lacks_room_since &&
+        x_context.loop().now() - *x_lacks_room_since >
+            room_wait_max(x_context.services.config.values().tier, log.config())) {
+        report.end_offset = -1;
+    } else if (partition.is_under_min()) {
         report.problem = "fewer replicas are in sync than min.insync.replicas asks for";
     }
     if (x_job.size() > 0 || report.end_offset < log.log_end_offset() || !partition.is_stored()) {

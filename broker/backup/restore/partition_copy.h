@@ -66,6 +66,7 @@ class PartitionCopy {
     std::int64_t x_end = archive::restored_end(*x_plan.image);
     std::int64_t x_start = std::min(x_plan.image->start_offset, x_end);
     std::string x_problem;
+    std::optional<Instant> x_lacks_room_since;
     jobs::Jobs x_job;
 };
 

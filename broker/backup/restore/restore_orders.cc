@@ -104,10 +104,7 @@ Result<const kafka::RestoreOrder*> find_running(const kafka::BackupRecord& recor
 // Clients may have seen the numbers of later cuts, and of earlier restores.
 Job<archive::RestoreNote> next_numbers(archive::Backup backup, archive::CutName newest,
                                        kafka::CutHeader chosen) {
-    const auto latest = co_await backup.read_header(newest);
-    if (!latest && !archive::is_damage(latest.error())) {
-        co_return fail(latest.error());
-    }
+    const auto latest = CO_TRY(archive::if_intact(co_await backup.read_header(newest)));
     const kafka::CutHeader& header = latest ? *latest : chosen;
     std::int64_t epoch = std::max(header.highest_epoch, chosen.highest_epoch);
     std::int64_t producer_id = std::max(header.next_producer_id, chosen.next_producer_id);
@@ -173,10 +170,7 @@ kafka::RestoreOrder order_for(const api::Services& services, const archive::Comm
     for (const auto& [id, known] : services.metadata.all_brokers()) {
         live[id] = "";
     }
-    for (const auto& [id, rack] :
-         settings::placement_brokers(live, services.config.in_force(), 1)) {
-        order.brokers.push_back(id);
-    }
+    order.brokers = key_vector(settings::placement_brokers(live, services.config.in_force(), 1));
     return order;
 }
 

@@ -31,6 +31,7 @@ controller::ConfigMap settings_for(const kafka::RestoreOrder& order, const archi
     // No hold protects a single topic, and its records may be older than its retention.
     if (!order.source_topic_id.is_zero()) {
         config["retention.ms"] = config["retention.bytes"] = "-1";
+        config.erase(std::string(settings::kLocalSettings));
     }
     return config;
 }

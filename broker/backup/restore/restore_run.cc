@@ -218,22 +218,23 @@ Job<> RestoreRun::adopt(archive::PartitionId id, const bucket::Manifest& manifes
 }
 
 // The pins that the source has in its own origins go when it does, so this cluster takes the same.
-Job<> RestoreRun::pin_origins() {
-    const archive::Pin own = pin_of(x_order, x_context.services.cluster_id, true);
-    for (const std::string& id : x_order.origins) {
-        const archive::Backup origin(x_backup.store(), id);
-        auto pins = CO_TRY(co_await origin.list_pins());
-        std::erase_if(pins, [this](const archive::Pin& pin) {
-            return !pin.is_for_tiered || pin.owner != bucket::cluster_directory(x_order.source);
-        });
-        if (id == x_order.source) {
-            pins = {own};
-        }
-        for (const archive::Pin& pin : pins) {
-            CO_TRY(co_await origin.write_pin({pin.cut, true, own.owner}));
-        }
+Job<> pin_origin(archive::Backup origin, kafka::RestoreOrder order, std::string own_id) {
+    archive::Pin own = pin_of(order, own_id, true);
+    if (origin.cluster_id() != order.source) {
+        const auto pins = CO_TRY(co_await origin.list_pins());
+        const auto* inherited =
+            find_by(pins, bucket::cluster_directory(order.source), &archive::Pin::owner);
+        own.cut = inherited == nullptr ? archive::CutName() : inherited->cut;
     }
-    co_return {};
+    const auto cuts = CO_TRY(co_await origin.list_cuts(origin.keys().cuts_near(own.cut.number)));
+    if (!std::ranges::binary_search(cuts, own.cut)) {
+        co_return fail(
+            Errc::already_exists,
+            fmt::format(
+                "the cut to pin in the backup of {} is gone or unknown. Do not start or retire that cluster before its tiered records are copied, by a restore with --read-only or by switching tiering off",
+                origin.cluster_id()));
+    }
+    co_return co_await origin.write_pin(own);
 }
 
 Job<> RestoreRun::create_topic(const controller::TopicPlan& plan) {
@@ -347,7 +348,10 @@ Job<> RestoreRun::copy() {
     const TieredBytes tiered = CO_TRY(ending_on_damage(co_await x_survey.read_tiered(
         x_order.terms.lost, std::bind_front(&RestoreRun::adopt, this))));
     if (!x_order.has_topics) {
-        CO_TRY(co_await pin_origins());
+        for (const std::string& id : x_order.origins) {
+            CO_TRY(co_await pin_origin({x_backup.store(), id}, x_order,
+                                       x_context.services.cluster_id));
+        }
         CO_TRY(co_await create_topics());
     }
     CopyWatch copies(x_context, x_survey.topics(), tiered,

@@ -5,6 +5,9 @@
 
 namespace millrace::broker::backup {
 
+// Pins the tiered segments that a restore leaves in an origin. Errors: also already_exists.
+Job<> pin_origin(archive::Backup origin, kafka::RestoreOrder order, std::string own_id);
+
 class RestoreRun {
  public:
     // It begins at once.
@@ -25,7 +28,6 @@ class RestoreRun {
     Job<> prepare_cluster();
     Job<> raise_numbers();
     Job<> adopt(archive::PartitionId id, const bucket::Manifest& manifest);
-    Job<> pin_origins();
     Job<> create_topic(const controller::TopicPlan& plan);
     Job<> create_topics();
     Job<> check_topic_exists();

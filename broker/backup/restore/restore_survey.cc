@@ -96,8 +96,11 @@ Job<> RestoreSurvey::load() {
     }
     const auto purged = CO_TRY(co_await x_backup.list_purged());
     const Config config = config_after_import(services.config, x_nodes);
+    auto unlocking = x_backup.store().compute<std::vector<std::string>>(
+        std::bind_front(locked_links, x_nodes, config));
+    auto locked = CO_TRY(co_await unlocking);
     x_facts = {.paused_links = running_links(x_nodes),
-               .locked_links = locked_links(x_nodes, config),
+               .locked_links = std::move(locked),
                .defaults = changed_defaults(cut->header.defaults, defaults_in(config)),
                .lacks_authorizer = has_acls(x_nodes) && services.authorization == nullptr};
     x_topics = topics_to_restore(x_order, *cut, x_facts.defaults);

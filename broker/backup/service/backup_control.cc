@@ -71,66 +71,42 @@ void BackupControl::review() {
     }
 }
 
-const kafka::RestoreOrder* BackupControl::adoption() const {
+std::vector<std::string> BackupControl::origins() const {
     const kafka::RestoreOrder* order = x_context.watch.last_whole();
-    const bool reads = order != nullptr && order->opened_ms >= 0 && !order->origins.empty() &&
+    const bool reads = order != nullptr && order->opened_ms >= 0 &&
                        x_context.services.features.has(kafka::Feature::tier);
-    return reads ? order : nullptr;
+    return reads ? order->origins : std::vector<std::string>();
 }
 
 Job<> BackupControl::keep_pins() {
     runtime::Loop& loop = x_context.broker.loop();
     for (;;) {
-        CO_TRY(co_await jobs::after(
-            loop, std::clamp(x_context.broker.settings().interval, kPinPauseMin, kPinPauseMax)));
-        const kafka::RestoreOrder* adopted = adoption();
-        if (adopted == nullptr) {
-            continue;
-        }
-        const kafka::RestoreOrder order = *adopted;
-        for (const std::string& id : order.origins) {
-            if (const Status renewed = co_await renew_pin(order, id); !renewed) {
-                log_limited(LogLevel::error, "backup", loop.now(),
-                            "cannot keep the pin on the tiered records of the cluster {}: {}", id,
-                            renewed.error().message);
+        std::string problem;
+        for (const std::string& id : origins()) {
+            if (const Status renewed = co_await renew_pin(id); !renewed) {
+                problem =
+                    fmt::format("cannot keep the pin on the tiered records of the cluster {}: {}",
+                                id, renewed.error().message);
+                log_limited(LogLevel::error, "backup", loop.now(), "{}", problem);
             }
         }
+        x_pin_problem = problem;
+        CO_TRY(co_await jobs::after(
+            loop, std::clamp(x_context.broker.settings().interval, kPinPauseMin, kPinPauseMax)));
     }
 }
 
-// A pin must be missed twice, since WindowKeeper removes it just before it forgets the origin.
-Job<> BackupControl::renew_pin(kafka::RestoreOrder order, std::string origin_id) {
+// A pin that was seen must be missed twice, since WindowKeeper removes it before it forgets the origin.
+Job<> BackupControl::renew_pin(std::string origin_id) {
     const archive::Backup origin = CO_TRY(x_context.broker.backup_of(origin_id));
-    archive::Pin own = pin_of(order, x_context.services.cluster_id, true);
+    const std::string owner = bucket::cluster_directory(x_context.services.cluster_id);
     const auto pins = CO_TRY(co_await origin.list_pins());
-    if (find_by(pins, own.owner, &archive::Pin::owner) != nullptr) {
-        x_unpinned_origins.erase(origin_id);
-        co_return {};
-    }
-    if (x_unpinned_origins.insert(origin_id).second) {
-        co_return {};
-    }
-    if (origin_id != order.source) {
-        const archive::Pin* inherited =
-            find_by(pins, bucket::cluster_directory(order.source), &archive::Pin::owner);
-        if (inherited == nullptr) {
-            co_return fail(
-                Errc::not_found,
-                "it was removed, and its cut is unknown; do not start or retire that cluster");
-        }
-        own.cut = inherited->cut;
-    }
-    const auto cuts = CO_TRY(co_await origin.list_cuts(origin.keys().cuts()));
-    if (cuts.empty()) {
-        co_return fail(Errc::not_found, "it was removed, and that backup is gone");
-    }
-    if (adoption() != nullptr) {
-        CO_TRY(co_await origin.write_pin(own));
-        x_unpinned_origins.erase(origin_id);
-        log_warning(
-            "backup",
-            "the pin on the tiered records of the cluster {} was missing, and is written again",
-            origin_id);
+    if (find_by(pins, owner, &archive::Pin::owner) != nullptr) {
+        x_pinned_origins.insert(origin_id);
+    } else if (x_pinned_origins.erase(origin_id) == 0 && !origins().empty()) {
+        CO_TRY(co_await pin_origin(origin, *x_context.watch.last_whole(),
+                                   x_context.services.cluster_id));
+        log_warning("backup", "the missing pin in the backup of {} is written again", origin_id);
     }
     co_return {};
 }
@@ -141,6 +117,7 @@ void BackupControl::describe(kafka::DescribeBackupResponse& out) const {
     if (x_taker != nullptr) {
         x_taker->describe(out);
     }
+    out.problem = out.problem.empty() ? x_pin_problem : out.problem;
     for (kafka::DescribeBackupResponse::Restore& restore : out.restores) {
         const auto found = x_restores.find(restore.id);
         if (found != x_restores.end() && is_running(*x_context.watch.find(restore.id))) {
@@ -283,24 +260,15 @@ Job<CommandTickets::Response> BackupControl::run_on_bucket(
     kafka::RunBackupCommandRequest request, events::Asker by,
     std::shared_ptr<archive::Progress> progress) {
     BackupContext& broker = x_context.broker;
-    const bool unpins = request.action == std::to_underlying(kafka::BackupAction::unpin);
-    if (const kafka::RestoreOrder* order = adoption();
-        unpins && order != nullptr &&
-        request.owner == pin_of(*order, x_context.services.cluster_id, true).owner &&
-        std::ranges::count(order->origins, request.source) > 0) {
-        co_return fail(
-            Errc::invalid_argument,
-            "that is the pin of this cluster, which may still read tiered records there. Stop it permanently and unpin with --config or --url, or lower millrace.tier.version");
-    }
     bucket::StoreAccess* store = CO_TRY(store_for(broker, request));
     auto response = CO_TRY(co_await archive::run_command(
-        *store, x_context.services.cluster_id, request, progress,
+        *store, broker.loop(), x_context.services.cluster_id, request, progress,
         broker.settings().secret.empty() ? nullptr : &broker.keyring, currency()));
     if (x_taker != nullptr && !response.faults.empty()) {
         x_taker->note_lost(progress->damaged);
         x_taker->check().suspect(progress->damaged);
     }
-    if (unpins) {
+    if (request.action == std::to_underlying(kafka::BackupAction::unpin)) {
         x_context.services.events.emit({kBackupUnpinned, events::of_cluster("backup"),
                                         "the pins of " + request.owner + " are removed", "", "",
                                         by});

@@ -48,10 +48,10 @@ class BackupControl {
         return x_taker ? x_taker->currency() : archive::Currency();
     }
     Job<> survey_bucket();
-    // The restore whose tiered segments this cluster may still read in their origins, or null.
-    const kafka::RestoreOrder* adoption() const;
+    // The clusters whose tiered segments this one may still read.
+    std::vector<std::string> origins() const;
     Job<> keep_pins();
-    Job<> renew_pin(kafka::RestoreOrder order, std::string origin_id);
+    Job<> renew_pin(std::string origin_id);
 
     ControlContext x_context;
     std::unique_ptr<CutTaker> x_taker;
@@ -67,7 +67,8 @@ class BackupControl {
     jobs::Jobs x_survey;
     std::list<std::function<void(Result<Bytes>)>> x_leaving;
     jobs::Jobs x_last_cuts;
-    std::set<std::string> x_unpinned_origins;
+    std::set<std::string> x_pinned_origins;
+    std::string x_pin_problem;
     jobs::Jobs x_pin_keeper;
 };
 

@@ -327,9 +327,7 @@ class BrokerBackups final : public BackupService {
         auto orders = CO_TRY(message_in<kafka::UploadOrders>(body));
         const archive::Backup backup = CO_TRY(x_context.backup_of(services().cluster_id));
         if (!x_has_seen_marker) {
-            const auto size = co_await Future<std::uint64_t>([&](const auto& done) {
-                backup.store().store().size_of(backup.keys().marker(), done);
-            });
+            const auto size = co_await backup.store().size_of(backup.keys().marker());
             CO_TRY(with_context("its bucket must be that of the controller", size));
             x_has_seen_marker = true;
         }

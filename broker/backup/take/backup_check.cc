@@ -63,6 +63,12 @@ Duration BackupCheck::pause() const {
                     kCheckPauseMax);
 }
 
+std::uint64_t BackupCheck::budget() const {
+    const settings::BackupSettings& settings = x_context.broker.settings();
+    return static_cast<std::uint64_t>(settings.check_bytes *
+                                      std::max<std::int64_t>(pause() / settings.interval, 1));
+}
+
 Duration BackupCheck::period() const {
     return pause() + std::max(pause(), kCheckAllowanceMin) + 2 * x_took;
 }
@@ -97,7 +103,6 @@ Job<> BackupCheck::keep_checking() {
 }
 
 Job<> BackupCheck::check() {
-    const settings::BackupSettings settings = x_context.broker.settings();
     const Instant began = x_context.broker.loop().now();
     const std::int64_t began_ms = x_context.broker.now_ms();
     x_backup.store().store().ask_for_rules([](const Status& /*may_lack_the_right*/) {});
@@ -112,9 +117,7 @@ Job<> BackupCheck::check() {
         origins.insert(order.origins.begin(), order.origins.end());
     }
     x_audit.set_origins(std::move(origins));
-    const auto intervals = std::max<std::int64_t>(pause() / settings.interval, 1);
-    const archive::AuditReport report = CO_TRY(
-        co_await x_audit.run(newest, static_cast<std::uint64_t>(settings.check_bytes * intervals)));
+    const archive::AuditReport report = CO_TRY(co_await x_audit.run(newest, budget()));
     x_took = x_context.broker.loop().now() - began;
     if (report.needs_full_cut || !report.lost_objects.empty()) {
         x_mend(report.lost_objects);
@@ -207,11 +210,15 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
     out.verified_at_ms = x_verified_at_ms;
     out.all_read_at_ms = x_all_read_at_ms;
     out.check_period_ms = to_millis(period());
+    // Each check reads at least one object, and a new object waits for the next pass.
+    const auto further_checks =
+        std::min<std::uint64_t>(x_audit.pass_bytes() / (budget() + 1), x_audit.object_count());
+    out.read_period_ms = out.check_period_ms * static_cast<std::int64_t>(1 + 2 * further_checks);
     out.lacks_former_key = x_lacks_key;
     out.bucket_rules = x_backup.store().store().observed().rules.all();
     if (!x_restorable.empty()) {
         // The cuts before the last one at the start of the window may be deleted before the next check.
-        const auto now = x_context.broker.loop().expiry_now();
+        const auto now = x_context.broker.loop().expiry_now(out.retention_ms);
         const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
         const auto inside = std::ranges::upper_bound(x_restorable.begin() + 1, x_restorable.end(),
                                                      is_held ? -1 : now->millis - out.retention_ms,
@@ -222,6 +229,11 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
         out.restorable_from_ms =
             has_outrun ? out.last_whole_cut.time_ms : std::prev(inside)->time_ms;
         out.restorable_until_ms = out.whole_at_ms;
+        for (const auto& gap : x_chain.last()->header.gaps) {
+            if (gap.to_ms > out.restorable_from_ms && gap.from_ms < out.restorable_until_ms) {
+                out.gaps.push_back({gap.from_ms, gap.to_ms});
+            }
+        }
     }
     if (!x_window_loss.empty()) {
         out.warnings.push_back(x_window_loss);

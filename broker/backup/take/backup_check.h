@@ -28,6 +28,7 @@ class BackupCheck {
     Duration pause() const;
     std::string problem() const;
     Duration period() const;
+    std::uint64_t budget() const;
 
     ControlContext& x_context;
     archive::Backup x_backup;

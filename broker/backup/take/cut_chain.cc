@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/backup/format/cut_draft.h"
 #include "broker/metadata/history.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
@@ -77,10 +78,8 @@ std::int64_t idle_millis_max(const settings::BackupSettings& settings) {
 Job<std::int32_t> CutChain::begin_anew(ControlContext& context, archive::Backup backup) {
     const auto cuts = CO_TRY(co_await backup.list_cuts(backup.keys().cuts()));
     CO_TRY(co_await context.znodes.create(std::string(controller::paths::kBackup)));
-    const auto last = cuts.empty() ? kafka::CutHeader() : co_await backup.read_header(cuts.back());
-    if (!last && !archive::is_damage(last.error())) {
-        co_return fail(last.error());
-    }
+    const auto last = CO_TRY(archive::if_intact(
+        cuts.empty() ? kafka::CutHeader() : co_await backup.read_header(cuts.back())));
     CO_TRY(
         co_await backup.unpin_all([](const archive::Pin& pin) { return pin.owner == kTwinOwner; }));
     CO_TRY(co_await change_head(context.znodes, [&](auto& head) {
@@ -224,6 +223,7 @@ Job<Cut> CutChain::open() {
                  " was stored, but is missing or damaged now. Check "
                  "millrace.bucket.url, and find out what deletes objects in the bucket");
     }
+    x_is_plain = x_last != nullptr && x_last->header.interval_ms < 0;
     x_is_open = true;
     co_return state;
 }
@@ -252,6 +252,7 @@ Job<> CutChain::append(Cut cut, bool is_whole, std::int64_t time_ms, std::int64_
     cut.name = {x_head.next_number, time_ms, is_whole, needs_full_cut(time_ms),
                 x_context.broker.loop().random().next()};
     const Shared<Cut> parent = cut.name.is_full ? nullptr : x_last;
+    archive::note_gap(x_last ? *x_last : Cut{x_last_whole.value_or(CutName())}, cut);
     cut.parents.clear();
     if (parent == nullptr) {
         std::erase_if(cut.departures,
@@ -263,8 +264,9 @@ Job<> CutChain::append(Cut cut, bool is_whole, std::int64_t time_ms, std::int64_
         cut.parents.push_back(parent->name);
     }
     const auto named = std::make_shared<const Cut>(std::move(cut));
-    auto encoding = x_backup.store().compute<SharedBytes>([named, parent] {
-        return Result<SharedBytes>(SharedBytes(archive::encode_cut(*named, parent.get())));
+    auto encoding = x_backup.store().compute<SharedBytes>([named, parent, is_plain = x_is_plain] {
+        return Result<SharedBytes>(
+            SharedBytes(archive::encode_cut(*named, parent.get(), is_plain)));
     });
     const SharedBytes bytes = CO_TRY(co_await encoding);
     if (bytes.size() > archive::kCutBytesMax) {

@@ -33,6 +33,8 @@ class CutChain {
     // The last cut may be unreadable, so another one is due that does not build on it.
     void doubt_last() { x_is_in_doubt = true; }
     bool is_in_doubt() const { return x_is_in_doubt; }
+    // A chain from before format 12 keeps its form until no broker of such a release is left.
+    void end_plain_form() { x_is_in_doubt |= std::exchange(x_is_plain, false); }
     // Whether check_latest has missed the last cut in the bucket since this was last called.
     bool take_loss() { return std::exchange(x_has_lost_last, false); }
 
@@ -63,6 +65,7 @@ class CutChain {
     std::optional<std::int64_t> x_checked;
     bool x_has_lost_last = false;
     bool x_is_open = false;
+    bool x_is_plain = false;
     bool x_is_in_doubt = true;  // also before this controller's first cut, and after a failed write
 };
 

@@ -273,6 +273,12 @@ Job<> CutTaker::take_cut() {
     }
     const HeldInstant instant = CO_TRY(co_await hold_cluster(x_context));
     x_key_problem = archive::key_disagreement(instant.keys);
+    // Brokers before format 12 name no keys, and neither does one that is alone.
+    if (std::ranges::all_of(instant.keys, [this](const auto& broker) {
+            return broker.first == x_context.services.broker_id || !broker.second.empty();
+        })) {
+        x_chain.end_plain_form();
+    }
     x_is_rewriting = false;
     archive::CutDraft draft(*x_state, instant.topics, instant.reports,
                             x_shrunk.guard_after(*x_state));

@@ -71,7 +71,7 @@ Duration WindowKeeper::delay() const {
 // A hold, a clock in doubt and a longer window each withdraw what was condemned.
 std::optional<std::int64_t> WindowKeeper::due_window_start() {
     runtime::Loop& loop = x_context.broker.loop();
-    const auto now = loop.expiry_now();
+    const auto now = loop.expiry_now(x_context.broker.settings().retention_ms);
     if (!now || x_context.services.config.values().cleaner.is_held) {
         x_pending.reset();
         return x_condemnation.renew(std::nullopt, loop.now(), delay());

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/tier/format/layout.h"
-#include "lib/jobs/job.h"
+#include "broker/tier/format/segment_index.h"
+#include "lib/jobs/signal.h"
 #include "lib/object_store/store.h"
 #include "lib/runtime/runtime.h"
 
@@ -14,16 +14,12 @@ namespace millrace::broker::bucket {
 
 using jobs::Future;
 using jobs::Job;
+using jobs::off_the_loop;
 
-// Runs work with submit, which is given two tasks as DiskPool takes them. The work must own all
-// that it uses, because its job may be destroyed meanwhile.
-template <class T, class Submit, class Work>
-Future<T> off_the_loop(Submit submit, Work work) {
-    return Future<T>([&](const auto& done) {
-        const auto result = std::make_shared<std::optional<Result<T>>>();
-        submit([result, work = std::move(work)]() mutable { *result = work(); },
-               [result, done] { done(**std::move(result)); });
-    });
+// Puts the key of the object before the message of an error that its content has caused.
+template <class T>
+Result<T> about_object(const std::string& key, Result<T> result) {
+    return with_context("the object " + key + " cannot be used", std::move(result));
 }
 
 class StoreAccess {
@@ -37,11 +33,16 @@ class StoreAccess {
     Future<SharedBytes> get(const std::string& key, std::uint64_t bytes_max);
     Future<SharedBytes> get_range(const std::string& key, object_store::Range range);
     Future<object_store::Listing> list(const std::string& prefix, const std::string& token);
+    Future<std::uint64_t> size_of(const std::string& key);
     // Calls visit for each object below a prefix.
     Job<> visit(std::string prefix, std::function<void(const object_store::Object&)> visitor);
+    // Both also discard the unfinished uploads that some objects stand for.
     Job<> remove_keys(std::vector<std::string> keys);
-    // Removes objects of a partition, and the unfinished uploads that some of them stand for.
-    Job<> remove(std::string partition_prefix, std::vector<ObjectName> names);
+    Job<> remove(const std::string& partition_prefix, const std::vector<ObjectName>& names);
+    // The producer snapshot at the end of a segment.
+    Job<Bytes> read_state(std::string key, RemoteSegment segment);
+    // Checks blocks that follow each other, from the first of the bytes on.
+    Future<> check_blocks(const SharedBytes& bytes, std::vector<Block> blocks);
 
     // For checksums and decompression.
     template <class T, class Work>

@@ -9,6 +9,7 @@
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "broker/tier/service/tier_context.h"
+#include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -135,31 +136,13 @@ Job<> ControllerDuties::purge(kafka::Uuid id) {
         }
         token = page.objects.empty() ? page.next : "";
         count += page.objects.size();
-        CO_TRY(co_await remove_objects(id, std::move(page)));
+        CO_TRY(co_await x_context->store.remove_keys(
+            to_vector<std::string>(page.objects, &object_store::Object::key)));
     }
     x_services.events.emit({kTopicObjectsDeleted, events::of_cluster("topic id " + id.to_string()),
                             "its objects in the bucket are deleted",
                             fmt::format("{} objects", count), "the topic was deleted"});
     co_return {};
-}
-
-Job<> ControllerDuties::remove_objects(kafka::Uuid id, object_store::Listing page) {
-    const std::size_t topic_length = bucket::topic_prefix(x_services.cluster_id, id).size();
-    std::vector<std::string> keys;
-    for (const object_store::Object& object : page.objects) {
-        const std::string partition = object.key.substr(0, object.key.find('/', topic_length) + 1);
-        const auto name = bucket::parse_key(partition, object.key);
-        if (name && name->kind == bucket::ObjectKind::upload) {
-            CO_TRY(co_await x_context->store.remove(partition, {*name}));
-        } else if (keys.size() < object_store::kRemovedAtOnceMax) {
-            keys.push_back(object.key);
-        }
-    }
-    if (keys.empty()) {
-        co_return {};
-    }
-    co_return co_await Future<>(
-        [&](const auto& done) { x_context->store.store().remove(keys, done); });
 }
 
 void ControllerDuties::report(kafka::Dependents& out) const {

@@ -11,11 +11,6 @@
 
 namespace millrace::broker::tier {
 
-using bucket::off_the_loop;
-using bucket::StoreAccess;
-using jobs::Future;
-using jobs::Job;
-
 // Runs on the controller. Errors: unsupported.
 Future<> raise_feature(api::Cluster& cluster, kafka::Feature feature, std::int16_t level);
 
@@ -38,7 +33,6 @@ class ControllerDuties {
     Job<> raise_level();
     Job<> forget_topic(kafka::Uuid id);
     Job<> purge(kafka::Uuid id);
-    Job<> remove_objects(kafka::Uuid id, object_store::Listing page);
 
     api::Services& x_services;
     HeadStore& x_heads;

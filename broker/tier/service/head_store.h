@@ -16,7 +16,6 @@
 
 namespace millrace::broker::tier {
 
-using bucket::off_the_loop;
 using bucket::StoreAccess;
 using jobs::Future;
 using jobs::Job;

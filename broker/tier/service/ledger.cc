@@ -364,8 +364,7 @@ Job<> Ledger::remove(Names names) {
     CO_TRY(x_catalog.context().writers.may_remove());
     Counters& counters = x_catalog.counters();
     counters.delete_requests += names.size();
-    const Status removed =
-        co_await x_catalog.context().store.remove(x_catalog.prefix(), std::move(names));
+    const Status removed = co_await x_catalog.context().store.remove(x_catalog.prefix(), names);
     x_has_removal_news |= !removed;
     counters.delete_errors += removed ? 0 : 1;
     co_return removed;

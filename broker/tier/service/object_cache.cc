@@ -13,10 +13,7 @@ constexpr std::uint64_t kListBytesUsual = 32 << 10;
 // So long after its last use, a reader is expected to come back for the rest of a block.
 constexpr Duration kEntryNeededFor = 10s;
 
-template <class T>
-Result<T> naming_object(const std::string& key, Result<T> result) {
-    return with_context(fmt::format("the object {} cannot be used", key), std::move(result));
-}
+using bucket::about_object;
 
 }  // namespace
 
@@ -28,17 +25,14 @@ ObjectCache::ObjectCache(runtime::Loop& loop, StoreAccess& store,
       x_turns(loop, kLoadsAtOnce),
       x_pace(loop) {}
 
-Job<ObjectCache::Items> ObjectCache::load_manifest(std::string key, bucket::Stamp stamp) {
+template <class T>
+Job<ObjectCache::Items> ObjectCache::load_list(std::string prefix, bucket::ObjectName name,
+                                               Result<T> (*decode)(BytesView,
+                                                                   const bucket::Stamp&)) {
+    const std::string key = bucket::key_of(prefix, name);
     const SharedBytes bytes = CO_TRY(co_await x_store.get(key, bucket::kManifestBytesMax));
-    auto decoded = CO_TRY(naming_object(key, bucket::decode_manifest(bytes.view(), stamp)));
-    co_return Items{{std::make_shared<bucket::Manifest>(std::move(decoded)), 2 * bytes.size()}};
-}
-
-Job<ObjectCache::Items> ObjectCache::load_page(std::string key, bucket::Stamp stamp) {
-    const SharedBytes bytes = CO_TRY(co_await x_store.get(key, bucket::kManifestBytesMax));
-    auto decoded = CO_TRY(naming_object(key, bucket::decode_page(bytes.view(), stamp)));
-    co_return Items{
-        {std::make_shared<bucket::RemoteSegments>(std::move(decoded)), 2 * bytes.size()}};
+    T decoded = CO_TRY(about_object(key, decode(bytes.view(), name.stamp)));
+    co_return Items{{std::make_shared<T>(std::move(decoded)), 2 * bytes.size()}};
 }
 
 Job<ObjectCache::Items> ObjectCache::load_index(SegmentPlace place) {
@@ -46,7 +40,7 @@ Job<ObjectCache::Items> ObjectCache::load_index(SegmentPlace place) {
     const std::string key = place.key();
     const SharedBytes bytes =
         CO_TRY(co_await x_store.get_range(key, {segment.bytes, segment.index_bytes}));
-    auto decoded = CO_TRY(naming_object(key, bucket::decode_index(bytes.view(), segment)));
+    auto decoded = CO_TRY(about_object(key, bucket::decode_index(bytes.view(), segment)));
     co_return Items{{std::make_shared<bucket::SegmentIndex>(std::move(decoded)), 2 * bytes.size()}};
 }
 
@@ -70,16 +64,12 @@ Job<ObjectCache::Items> ObjectCache::load_blocks(SegmentPlace place,
         }
         return items;
     });
-    co_return naming_object(key, co_await checked);
+    co_return about_object(key, co_await checked);
 }
 
 Job<Bytes> ObjectCache::state(SegmentPlace place) {
-    const bucket::RemoteSegment& segment = place.segment;
-    const std::string key = place.key();
     const jobs::Turns::Turn turn = CO_TRY(co_await x_turns.take());
-    const SharedBytes bytes = CO_TRY(co_await x_store.get_range(
-        key, {segment.bytes + segment.index_bytes, segment.state_bytes}));
-    co_return naming_object(key, bucket::decode_state(bytes.view(), segment.stamp));
+    co_return co_await x_store.read_state(place.key(), place.segment);
 }
 
 Job<ObjectCache::Items> ObjectCache::in_turn(Job<Items> load) {
@@ -190,14 +180,14 @@ Job<Shared<bucket::Manifest>> ObjectCache::manifest(const std::string& prefix,
                                                     bucket::Stamp stamp) {
     return obtain<bucket::Manifest>(
         {stamp}, kListBytesUsual,
-        load_manifest(bucket::key_of(prefix, {bucket::ObjectKind::manifest, stamp}), stamp));
+        load_list(prefix, {bucket::ObjectKind::manifest, stamp}, bucket::decode_manifest));
 }
 
 Job<Shared<bucket::RemoteSegments>> ObjectCache::page(const std::string& prefix,
                                                       bucket::Stamp stamp) {
     return obtain<bucket::RemoteSegments>(
         {stamp}, kListBytesUsual,
-        load_page(bucket::key_of(prefix, {bucket::ObjectKind::page, stamp}), stamp));
+        load_list(prefix, {bucket::ObjectKind::page, stamp}, bucket::decode_page));
 }
 
 Job<Shared<bucket::SegmentIndex>> ObjectCache::index(SegmentPlace place) {
@@ -219,7 +209,7 @@ Shared<bucket::RemoteSegments> ObjectCache::page_ahead(const std::string& prefix
                                                        const bucket::Stamp& stamp) {
     return std::static_pointer_cast<const bucket::RemoteSegments>(
         find_or_begin({stamp}, kListBytesUsual,
-                      load_page(bucket::key_of(prefix, {bucket::ObjectKind::page, stamp}), stamp)));
+                      load_list(prefix, {bucket::ObjectKind::page, stamp}, bucket::decode_page)));
 }
 
 Shared<bucket::SegmentIndex> ObjectCache::index_ahead(const SegmentPlace& place) {

@@ -74,8 +74,9 @@ class ObjectCache {
         Instant needed_until = {};
     };
 
-    Job<Items> load_manifest(std::string key, bucket::Stamp stamp);
-    Job<Items> load_page(std::string key, bucket::Stamp stamp);
+    template <class T>
+    Job<Items> load_list(std::string prefix, bucket::ObjectName name,
+                         Result<T> (*decode)(BytesView, const bucket::Stamp&));
     Job<Items> load_index(SegmentPlace place);
     Job<Items> load_blocks(SegmentPlace place, std::vector<bucket::Block> blocks);
     Job<Items> in_turn(Job<Items> load);

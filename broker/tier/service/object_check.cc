@@ -26,9 +26,6 @@ class ObjectReader {
         const bucket::RemoteSegment& segment = x_place.segment;
         const std::uint64_t size = segment.object_bytes();
         const Result<std::uint64_t> found = co_await read_size();
-        if (!found && found.error().code == Errc::malformed) {
-            co_return fail(Errc::connection_lost, found.error().message);
-        }
         if ((!found && found.error().code == Errc::too_large) || CO_TRY(found) != size) {
             co_return fail(Errc::malformed, "it has a wrong size");
         }
@@ -58,15 +55,7 @@ class ObjectReader {
             Future<SharedBytes> oldest = std::move(in_flight.front().second);
             in_flight.pop_front();
             const SharedBytes bytes = CO_TRY(co_await oldest);
-            auto checked = x_store.compute<void>([bytes, some]() -> Status {
-                for (const bucket::Block& block : some) {
-                    TRY(bucket::check_block(
-                        block,
-                        bytes.view().subspan(block.position - some[0].position, block.size)));
-                }
-                return {};
-            });
-            CO_TRY(co_await checked);
+            CO_TRY(co_await x_store.check_blocks(bytes, some));
             if (in_flight.empty()) {
                 last = bytes.slice(bytes.view().last(some.back().size));
             }
@@ -78,8 +67,7 @@ class ObjectReader {
     // A small object costs one request in all.
     Job<std::uint64_t> read_size() {
         if (x_place.segment.object_bytes() > bucket::kBlockBytes) {
-            co_return co_await Future<std::uint64_t>(
-                [&](const auto& done) { x_store.store().size_of(x_place.key(), done); });
+            co_return co_await x_store.size_of(x_place.key());
         }
         x_whole = CO_TRY(co_await x_store.get(x_place.key(), bucket::kBlockBytes));
         co_return x_whole.size();

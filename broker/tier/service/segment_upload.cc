@@ -86,8 +86,7 @@ Job<Uploaded> upload_segment(Catalog& catalog, SegmentExport::Source source, buc
     } else {
         CO_TRY(co_await store.put(key, std::move(part)));
     }
-    const std::uint64_t size = CO_TRY(co_await Future<std::uint64_t>(
-        [&](const auto& done) { store.store().size_of(key, done); }));
+    const std::uint64_t size = CO_TRY(co_await store.size_of(key));
     if (size != exported->segment().object_bytes()) {
         co_return fail(Errc::malformed,
                        fmt::format("the store has {} bytes of {}, and {} were uploaded", size, key,

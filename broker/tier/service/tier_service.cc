@@ -269,17 +269,19 @@ class BrokerTier final : public TierService {
 
 }  // namespace
 
+std::optional<std::string> setting_of(const Config& config, std::string_view name) {
+    const auto found = config.values().find(name);
+    const bool is_given = found != config.values().end() && !found->second.text.empty();
+    return is_given ? std::optional(found->second.text) : std::nullopt;
+}
+
 Result<std::unique_ptr<TierService>> TierService::make(runtime::Runtime runtime,
                                                        const server::Znodes& znodes,
                                                        const Config& config) {
     if (!config.boolean("remote.log.storage.system.enable")) {
         return std::make_unique<BrokerTier>(runtime, znodes, nullptr);
     }
-    const auto setting = [&config](std::string_view name) -> std::optional<std::string> {
-        const auto found = config.values().find(name);
-        const bool is_given = found != config.values().end() && !found->second.text.empty();
-        return is_given ? std::optional(found->second.text) : std::nullopt;
-    };
+    const auto setting = std::bind_front(setting_of, std::cref(config));
     return std::make_unique<BrokerTier>(runtime, znodes,
                                         TRY(object_store::open_store(runtime, setting)));
 }

@@ -39,4 +39,7 @@ class TierService : public server::NodeFeature {
     virtual std::optional<BucketReport> bucket_report() const = 0;
 };
 
+// Gives lib/object_store the settings of a broker.
+std::optional<std::string> setting_of(const Config& config, std::string_view name);
+
 }  // namespace millrace::broker::tier

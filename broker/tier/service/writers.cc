@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "broker/metadata/zk_paths.h"
+#include "lib/base/collections.h"
 #include "lib/kafka/hashing.h"
 
 namespace millrace::broker::tier {
@@ -179,10 +180,8 @@ Job<bucket::MarkNames> Writers::list() {
 }
 
 Job<> Writers::remove(bucket::MarkNames names) {
-    std::vector<std::string> keys;
-    std::ranges::transform(names, std::back_inserter(keys),
-                           std::bind_front(&Writers::key_of, this));
-    co_return co_await x_store.remove_keys(std::move(keys));
+    const auto key = std::bind_front(&Writers::key_of, this);
+    co_return co_await x_store.remove_keys(to_vector<std::string>(names, key));
 }
 
 // It runs beside the rounds, and marks that stay do no harm.

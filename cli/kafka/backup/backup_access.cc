@@ -87,7 +87,7 @@ Result<kafka::RunBackupCommandResponse> run_on_bucket(const object_store::Config
     jobs.start(
         broker::archive::is_erasure(request)
             ? broker::archive::run_erasure(store, runner.loop(), {}, request, figures)
-            : broker::archive::run_command(store, "", request, figures, keys),
+            : broker::archive::run_command(store, runner.loop(), "", request, figures, keys),
         [&answer](Result<kafka::RunBackupCommandResponse> result) { answer = std::move(result); });
     const Instant began = runner.loop().now();
     while (!runner.run_until([&answer] { return answer.has_value(); }, kBucketLookPause)) {

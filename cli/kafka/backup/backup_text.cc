@@ -71,12 +71,21 @@ std::string evidence_text(const BackupView& backup) {
                              instant_text(backup.restorable_until_ms));
     }
     std::string out = labelled("Restorable", window);
+    for (const auto& [from, to] : backup.gaps) {
+        out += labelled("Except", "from " + instant_text(from) + " to " + instant_text(to));
+    }
     out += labelled("Verified",
                     backup.verified_at_ms < 0 ? "not yet" : instant_text(backup.verified_at_ms));
     if (backup.all_read_at_ms != backup.verified_at_ms) {
         out += labelled("All bytes read", backup.all_read_at_ms < 0
                                               ? "not yet"
                                               : "since " + instant_text(backup.all_read_at_ms));
+    }
+    if (backup.read_period_ms >= 0) {
+        out += labelled("Damage is found",
+                        fmt::format("within {} if a listing shows it, and otherwise within {}",
+                                    time_span_text(backup.check_period_ms),
+                                    time_span_text(backup.read_period_ms)));
     }
     return out +
            labelled(
@@ -261,6 +270,7 @@ std::string backup_status_text(const BackupView& backup, std::int64_t now_ms) {
 }
 
 std::string backup_status_json(const BackupView& backup, std::int64_t now_ms) {
+    const auto gap_json = [](const auto& gap) { return Json::array({gap.from_ms, gap.to_ms}); };
     return printed({{"is_working", backup_failure(backup, now_ms).empty()},
                     {"is_enabled", backup.is_enabled},
                     {"bucket", backup.bucket},
@@ -281,6 +291,8 @@ std::string backup_status_json(const BackupView& backup, std::int64_t now_ms) {
                     {"verified_at_ms", known_figure(backup.verified_at_ms)},
                     {"all_read_at_ms", known_figure(backup.all_read_at_ms)},
                     {"check_period_ms", known_figure(backup.check_period_ms)},
+                    {"read_period_ms", known_figure(backup.read_period_ms)},
+                    {"gaps", to_vector<Json>(backup.gaps, gap_json)},
                     {"key_since_ms", known_figure(backup.key_since_ms)},
                     {"key_fingerprint", backup.key_fingerprint},
                     {"lacks_former_key", backup.lacks_former_key},

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <optional>
 
+#include "broker/backup/format/names.h"
 #include "cli/frame/options.h"
 #include "lib/base/text.h"
 #include "lib/base/time.h"
@@ -170,11 +171,7 @@ Result<std::int64_t> parse_instant(std::string_view text) {
 }
 
 std::string instant_text(std::int64_t millis) {
-    if (millis < 0) {
-        return "unknown";
-    }
-    std::string text = to_iso8601(WallTime{millis});
-    return text.insert(text.size() - 1, fmt::format(".{:03}", millis % 1000));
+    return millis < 0 ? "unknown" : broker::archive::exact_time(millis);
 }
 
 }  // namespace millrace::cli

@@ -55,9 +55,9 @@ function troubles(session, { closed, conflict, problem }) {
 }
 
 /** What the controller's checks have shown. @param {Backup} backup @returns {[string, Child][]} */
-function evidence({ restorable_from: from, restorable_until: until, verified_at, all_read_at, key, key_since }) {
+function evidence({ restorable_from: from, restorable_until: until, gap_count, verified_at, all_read_at, key, key_since }) {
   return [
-    ["Restorable", from === null ? UNKNOWN : ["from ", moment(from), " to ", moment(until)]],
+    ["Restorable", from === null ? UNKNOWN : ["from ", moment(from), " to ", moment(until), gap_count > 0 && ", with gaps"]],
     ["Last verified", moment(verified_at)],
     ["All objects read", moment(all_read_at)],
     ["Key", key ? [code(key), key_since !== null && [" since ", moment(key_since)]] : UNKNOWN],

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/backup/format/cut_draft.h"
 #include "broker/backup/format/pack.h"
 #include "broker/backup/format/window.h"
 #include "broker/tier/format/manifest.h"
@@ -69,6 +70,43 @@ TEST_CASE("A cut from before format 12 is read, and its programs refuse a later 
     const auto refused =
         unwrap<kafka::CutBody>("MILLCUTS", cut.name.stamp(), encode_cut(cut, nullptr));
     REQUIRE(refused.error().code == Errc::unsupported);
+}
+
+TEST_CASE("A plain cut has the form from before format 12") {
+    const Cut full{.name = {1, 1000, true, true, 5}, .topics = {{kKept, topic_with(0, 5000)}}};
+    const Cut next{.name = {2, 2000, true, false, 6},
+                   .header = {.interval_ms = 1, .key_fingerprint = "a", .gaps = {{1, 2}}},
+                   .topics = {{kKept, topic_with(10, 5001)}}};
+    Cut read;
+    for (const Cut* cut : {&full, &next}) {
+        const Bytes bytes = encode_cut(*cut, cut == &full ? nullptr : &full, true);
+        REQUIRE(
+            apply_cut(read, unwrap<kafka::CutBody>("MILLCUTS", cut->name.stamp(), bytes).value()));
+    }
+    REQUIRE(*read.topics.at(kKept)->partitions.at(0) == *next.topics.at(kKept)->partitions.at(0));
+}
+
+TEST_CASE("Partial cuts and late changes leave gaps, and a quiet time does not") {
+    using Gaps = std::vector<kafka::CutHeader::Gap>;
+    Cut last{.header = {.interval_ms = 1000}};
+    const auto gaps_after = [&last](std::int64_t time_ms, bool is_whole, std::int64_t end) {
+        Cut next{.name = {0, time_ms, is_whole},
+                 .header = last.header,
+                 .topics = {{kKept, topic_with(0, end)}}};
+        note_gap(last, next);
+        last = next;
+        return next.header.gaps;
+    };
+    REQUIRE(gaps_after(10'000, true, 1).empty());
+    REQUIRE(gaps_after(20'000, true, 1).empty());
+    REQUIRE(gaps_after(21'000, true, 2).empty());
+    gaps_after(22'000, false, 3);
+    REQUIRE(gaps_after(23'000, true, 3) == Gaps{{21'000, 23'000}});
+    REQUIRE(gaps_after(30'000, true, 4) == Gaps{{21'000, 23'000}, {23'000, 30'000}});
+    for (std::int64_t end = 5; end < 50; ++end) {
+        REQUIRE(gaps_after(end * 10'000, true, end).front().from_ms == 21'000);
+    }
+    REQUIRE(last.header.gaps.size() == 16);
 }
 
 // Each of 10,000 partitions has got one more piece.

@@ -208,6 +208,20 @@ TEST_CASE("A piece with a removed record is replaced, but only four times in a w
     REQUIRE(!due_rewrite(image, model.position(), {900, 1000}));
 }
 
+TEST_CASE("Records behind the cut do not hide a compaction") {
+    Model model;
+    Image image;
+    for (int key = 0; key < 100; ++key) {
+        model.append(key, false);
+    }
+    model.cut(image);
+    Position busy = model.position();
+    busy.is_compacted = true;
+    busy.log_bytes = static_cast<std::int64_t>(piece_bytes(image)) + 1;
+    REQUIRE(!due_rewrite(image, busy, {200, 1000}));
+    REQUIRE(due_rewrite(image, busy, {300, 1000}).value().is_whole_log);
+}
+
 Image image_of_epochs(Model& model, int count) {
     Image image;
     for (model.epoch = 0; model.epoch < count; ++model.epoch) {
