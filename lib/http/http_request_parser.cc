@@ -181,7 +181,9 @@ void HttpRequestParser::read_target(std::string_view target) {
             refuse(400, "malformed percent sign in the query");
             return;
         }
-        x_request.query[*name] = *value;
+        if (!x_request.query.insert_or_assign(*name, *value).second) {
+            x_request.headers.try_emplace(":query", query);  // the map has only the last value
+        }
     }
 }
 

@@ -9,6 +9,7 @@
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "registry/api/contract.h"
+#include "registry/api/parameters.h"
 #include "registry/state/subject.h"
 
 namespace millrace::registry {
@@ -38,6 +39,8 @@ constexpr auto kRoutes = std::to_array<RouteRow>({
     {"GET", "subjects/S/versions", Route::versions},
     {"GET", "subjects/S/versions/V/schema", Route::version_text},
     {"GET", "subjects/S/versions/V/referencedby", Route::referenced_by},
+    {"GET", "subjects/S/metadata", Route::with_metadata},
+    {"GET", "take-over", Route::take_over},
     {"DELETE", "subjects/S", Route::delete_subject},
     {"DELETE", "subjects/S/versions/V", Route::delete_version},
     {"POST", "compatibility/subjects/S/versions", Route::test_compatibility},
@@ -125,6 +128,42 @@ Verdict take_segment(Call& call, std::string_view word, const std::string& segme
     return {};
 }
 
+Verdict check_honoured(Code place, std::string_view name, const std::string& value) {
+    const auto lists = [](std::string_view words, std::string_view word) {
+        return std::ranges::count(split_text(words, ' '), word) > 0;
+    };
+    for (const Parameters& row : kParameters) {
+        if (row.code == place && row.honoured != "*" && row.names.contains(name) &&
+            lists(row.names, name) && !value.empty() && !lists(row.honoured, lower_case(value))) {
+            return refuse(place, fmt::format("This registry does not have {}={}; leave it out",
+                                             name, unicode::excerpt(value)));
+        }
+    }
+    return {};
+}
+
+Verdict take_query(Call& call, const runtime::HttpRequest& request) {
+    for (const auto& [name, value] : call.query) {
+        if (name != "force" || call.route != Route::set_mode) {
+            OR_REFUSE(check_honoured(kInQuery, name, value));
+        }
+    }
+    // The nth key belongs to the nth value.
+    if (const auto repeated = request.headers.find(":query"); repeated != request.headers.end()) {
+        std::map<std::string_view, std::vector<std::string>> all;
+        for (const std::string_view pair : split_text(repeated->second, '&')) {
+            const auto parts = split_text(pair, '=', 2);
+            all[parts[0]].push_back(runtime::percent_decode(parts.back(), true).value_or(""));
+        }
+        for (std::size_t at = 0; at < std::min(all["key"].size(), all["value"].size()); ++at) {
+            call.properties[all["key"][at]] = all["value"][at];
+        }
+    } else if (call.query.contains("key")) {
+        call.properties[call.parameter("key")] = call.parameter("value");
+    }
+    return {};
+}
+
 Status take_content(Call& call, OrderedJson& object) {
     call.keeps_latest_schema =
         call.route == Route::add_version && json_in(object, "schema").empty() &&
@@ -149,6 +188,10 @@ Verdict take_body(Call& call, std::string_view body) {
     if (!object) {
         return refuse(Code::bad_request, "The body is not valid: " + object.error().message);
     }
+    for (const OrderedJson& member : object->children) {
+        OR_REFUSE(check_honoured(has_schema ? kInSchema : kInConfig, member.key,
+                                 member.key == "schema" ? "" : json_in(*object, member.key)));
+    }
     if (!has_schema) {
         call.settings = std::move(*object);
         return {};
@@ -160,10 +203,11 @@ Verdict take_body(Call& call, std::string_view body) {
         if (name_in_context(call.subject).empty()) {
             return refuse(Code::bad_subject, "The subject names only a context");
         }
-        // Clients send -1 or 0 for none.
+        // Clients send -1 or 0 for none. The version -1 alone asks for the latest.
         const auto id = number_in(*object, "id");
         call.id = id > 0 ? id : std::nullopt;
-        call.version = std::max(number_in(*object, "version").value_or(0), 0);
+        call.version = std::max(number_in(*object, "version").value_or(0),
+                                id.value_or(0) != 0 ? 0 : kLatestVersion);
     }
     return {};
 }
@@ -204,6 +248,10 @@ OrRefusal<Call> Call::read(const runtime::HttpRequest& request) {
         OR_REFUSE(take_segment(call, words[at], segments[at]));
     }
     call.context = context_of(call.subject);
+    const auto agent = request.headers.find("user-agent");
+    call.may_be_old_java = agent != request.headers.end() && agent->second.contains("Java/") &&
+                           !request.headers.contains(kUnknownMembersHeader);
+    OR_REFUSE(take_query(call, request));
     OR_REFUSE(take_body(call, request.body));
     return call;
 }

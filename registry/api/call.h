@@ -16,6 +16,7 @@ inline constexpr std::size_t kRequestBytesMax = 2 << 20;
 inline constexpr std::int32_t kLatestVersion = -1;
 // A replica sets it when it forwards a request. Its value is the undecoded path.
 inline constexpr const char* kForwardedHeader = "x-millrace-forwarded";
+inline constexpr const char* kUnknownMembersHeader = "confluent-accept-unknown-properties";
 
 enum class Route : std::uint8_t {
     root,
@@ -33,6 +34,8 @@ enum class Route : std::uint8_t {
     version,
     version_text,
     referenced_by,
+    with_metadata,
+    take_over,
     config,
     mode,
     look_up,
@@ -55,10 +58,12 @@ struct Call {
     std::optional<std::int32_t> id;
     Guid guid{};
     std::map<std::string, std::string> query;
-    Content content;       // of the routes that take a schema
-    OrderedJson settings;  // of set_config and set_mode
+    std::map<std::string, std::string> properties;  // of with_metadata
+    Content content;                                // of the routes that take a schema
+    OrderedJson settings;                           // of set_config and set_mode
     bool is_forwarded = false;
-    bool names_context = false;        // in its path, even if that is the default context
+    bool may_be_old_java = false;  // a Java client that does not say that it skips unknown members
+    bool names_context = false;    // in its path, even if that is the default context
     bool keeps_latest_schema = false;  // the content has only metadata or rules
 
     static OrRefusal<Call> read(const runtime::HttpRequest& request);

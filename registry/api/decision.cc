@@ -50,6 +50,9 @@ Outcome dispatch(const Question& question) {
             return question.call.version == kLatestVersion
                        ? read_version(question, subject)
                        : in_any_context(question, subject, read_version);
+        case Route::take_over:
+            return list_differences(question);
+        case Route::with_metadata:
         case Route::referenced_by:
             return read_version(question, subject);
         case Route::config:
@@ -101,7 +104,7 @@ Verdict check_storable(const std::vector<Record>& records) {
 Decision decide(const Question& question) {
     if (const Findings* const findings = question.findings) {
         for (const auto& [content, hash] : findings->hashed) {
-            content->printed_hashes[findings->is_normalized ? 1 : 0] = hash;
+            content->key_hash = hash;
         }
     }
     Outcome outcome = dispatch(question);

@@ -30,6 +30,11 @@ struct Question {
     // False on a replica's first look at a registration, which only seeks an existing version.
     bool may_write = true;
     std::string_view default_level = "BACKWARD";
+    bool validates_new_schemas = true;  // where validateNewSchemas is not set
+    bool serves_old_clients = false;
+
+    // Java's clients before 6.2 fail on a member of an answer that they do not know.
+    bool omits_new_members() const { return serves_old_clients && call.may_be_old_java; }
 };
 
 // Returns the name of a compatibility level in upper case. Errors: invalid_argument.

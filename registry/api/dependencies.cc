@@ -53,6 +53,16 @@ struct DependencyWalk {
 
 }  // namespace
 
+std::size_t cost_of(const Content& content, const Dependencies& dependencies) {
+    constexpr std::size_t kBytesPerReference = 256;
+    std::size_t bytes = content.text.size() + (content.references.size() * kBytesPerReference);
+    for (const Dependency& dependency : dependencies) {
+        bytes += dependency.content->text.size() +
+                 (dependency.content->references.size() * kBytesPerReference);
+    }
+    return bytes;
+}
+
 OrRefusal<Dependencies> dependencies_of(const State& state, std::string_view context,
                                         const Content& content) {
     DependencyWalk walk{.state = state};

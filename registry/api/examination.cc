@@ -28,39 +28,68 @@ Result<ParsedSchema> parse_content(const Formats& formats, const Content& conten
         fmt::format("the schemaType '{}' is none of AVRO, JSON and PROTOBUF", content.type));
 }
 
-Result<ParsedSchema> parse_stored(Formats formats, const Content& content,
+Result<ParsedSchema> parse_stored(const Formats& all, const Content& content,
                                   const Dependencies& dependencies) {
-    formats.avro = formats.stored_avro;
-    return parse_content(formats, content, dependencies);
-}
-
-std::string printed(const Schema& schema, bool normalizes) {
-    return normalizes ? schema.normalized() : schema.canonical();
+    return parse_content(
+        {.avro = all.stored_avro, .json = all.stored_json, .protobuf = all.stored_protobuf},
+        content, dependencies);
 }
 
 // Never 0.
-std::uint32_t printed_hash(std::string_view text) {
-    return static_cast<std::uint32_t>(std::hash<std::string_view>()(text)) | 1U;
+std::uint32_t hash_of_key(std::string_view key) {
+    return static_cast<std::uint32_t>(std::hash<std::string_view>()(key)) | 1U;
 }
 
-ContentPtr find_twin(const Examination& work, const Formats& formats, Findings& findings) {
-    const std::string& text = findings.content.text;
-    const std::uint32_t wanted = printed_hash(text);
-    for (const auto& [content, hash] : work.candidates) {
-        if (content->text == text) {
+// A subject may have several spellings of a schema. The closest one wins, so each keeps its id.
+ContentPtr find_twin(const Examination& work, const Formats& formats, const Schema& schema,
+                     Findings& findings) {
+    const std::string key = work.candidates.empty() ? "" : schema.key();
+    const std::uint32_t wanted = hash_of_key(key);
+    const std::string indexes = work.skips_entries ? "" : schema.indexes();
+    ContentPtr twin;
+    ContentPtr without_entries;
+    for (const auto& [content, hash, own] : work.candidates) {
+        if (!own && content->text == findings.content.text) {
             return content;
         }
         if (hash != 0 && hash != wanted) {
             continue;
         }
-        const auto schema = parse_stored(formats, *content, work.dependencies);
-        const std::string ours = schema ? printed(**schema, work.normalizes) : "";
-        findings.hashed.push_back({content, printed_hash(ours)});
-        if (ours == text) {
-            return content;
+        const ParsedSchema stored =
+            parse_stored(formats, *content, own ? *own : work.dependencies).value_or(nullptr);
+        const std::string stored_key = stored ? stored->key() : "";
+        findings.hashed.emplace_back(content, hash_of_key(stored_key));
+        if (stored_key == key && stored->indexes() == indexes) {
+            if (stored->canonical() == schema.canonical()) {
+                return content;
+            }
+            twin = twin ? twin : content;
+        } else if (stored_key == key && work.may_skip_entries && stored->indexes().empty()) {
+            without_entries = content;
         }
     }
-    return nullptr;
+    return twin ? twin : without_entries;
+}
+
+// `strict` is the error of the parser for new schemas.
+Status check_faults(const Examination& work, const Formats& formats, const Schema& schema,
+                    const Error& strict) {
+    if (strict.code == Errc::too_large) {
+        return fail(strict);
+    }
+    const ParsedSchema latest =
+        work.latest ? parse_stored(formats, *work.latest->content, work.latest->dependencies)
+                          .value_or(nullptr)
+                    : nullptr;
+    const Faults known = latest ? latest->faults() : Faults();
+    for (const std::string& fault : schema.faults()) {
+        if (!known.contains(fault)) {
+            return fail(Errc::malformed,
+                        (known.empty() ? strict.message : fault) +
+                            " (the configuration validateNewSchemas=false allows it)");
+        }
+    }
+    return {};
 }
 
 Status compare_with(const Examination& work, const Formats& formats, const Schema& schema,
@@ -88,30 +117,47 @@ Status compare_with(const Examination& work, const Formats& formats, const Schem
     return {};
 }
 
+Result<Findings> survey(const Examination& work, const Formats& formats,
+                        const std::function<bool()>& is_late) {
+    Findings findings;
+    for (const EarlierVersion& one : work.earlier) {
+        if (is_late && is_late()) {
+            return fail(Errc::timed_out, "The check takes too long; divide it with subjectPrefix");
+        }
+        const auto schema = parse_stored(formats, *one.content, one.dependencies);
+        const std::string name = fmt::format("{}: version {}", one.subject, one.number);
+        if (!schema) {
+            findings.flaws.push_back(fmt::format("{} is served, but cannot be compared: {}", name,
+                                                 schema.error().message));
+        } else if (!(*schema)->faults().empty()) {
+            findings.flaws.push_back(fmt::format(
+                "{} can evolve, but further faults like this one need validateNewSchemas=false: {}",
+                name, *(*schema)->faults().begin()));
+        }
+    }
+    return findings;
+}
+
 Result<Findings> examine(const Examination& work, const Formats& formats,
                          const std::function<bool()>& is_late) {
-    auto parsed = parse_content(formats, work.content, work.dependencies);
-    Findings findings{.content = work.content, .is_normalized = work.normalizes};
-    // A producer has to find a schema that was taken over, even if it could not be registered here.
-    if (!parsed && work.content.type == kAvroType && !work.candidates.empty()) {
-        if (const auto lenient = parse_stored(formats, work.content, work.dependencies)) {
-            findings.content.text = printed(**lenient, work.normalizes);
-            findings.twin = find_twin(work, formats, findings);
-        }
-        if (findings.twin) {
-            return findings;
-        }
+    auto strict = parse_content(formats, work.content, work.dependencies);
+    const ParsedSchema schema =
+        strict ? std::move(*strict)
+               : parse_stored(formats, work.content, work.dependencies).value_or(nullptr);
+    if (!schema) {
+        return fail(Errc::malformed, "Invalid schema: " + strict.error().message);
     }
-    const ParsedSchema schema = TRY(with_context("Invalid schema", std::move(parsed)));
-    findings.content.text = work.serializes ? TRY(formats.serialize_protobuf(*schema))
-                                            : printed(*schema, work.normalizes);
-    findings.twin = find_twin(work, formats, findings);
-    if (std::string spelling = schema->stored_spelling();
-        !spelling.empty() && !work.serializes && !work.normalizes) {
-        findings.content.text = std::move(spelling);
+    Findings findings{.content = work.content, .formatted = schema->in_format(work.format)};
+    findings.content.text = work.skips_entries ? "" : schema->stored_spelling();
+    if (findings.content.text.empty()) {
+        findings.content.text = work.normalizes ? schema->normalized() : schema->canonical();
+    }
+    findings.twin = find_twin(work, formats, *schema, findings);
+    if (!strict && !findings.twin && work.validates) {
+        TRY(with_context("Invalid schema", check_faults(work, formats, *schema, strict.error())));
     }
     for (const EarlierVersion& earlier : work.earlier) {
-        if (findings.twin || !findings.flaws.empty()) {
+        if ((findings.twin && !work.compares_twin) || !findings.flaws.empty()) {
             break;
         }
         if (is_late && is_late()) {
@@ -133,7 +179,7 @@ Result<Findings> examine(const Examination& work, const Formats& formats,
 }  // namespace
 
 Findings Examination::run(const Formats& formats, const std::function<bool()>& is_late) const {
-    auto findings = examine(*this, formats, is_late);
+    auto findings = (is_survey ? survey : examine)(*this, formats, is_late);
     if (!findings) {
         return {.refusal = refusal(Code::bad_schema, findings.error().message),
                 .source = content.text};

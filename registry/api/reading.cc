@@ -5,6 +5,7 @@
 #include <set>
 
 #include "lib/base/text.h"
+#include "registry/api/contract.h"
 #include "registry/api/dependencies.h"
 #include "registry/api/routes.h"
 #include "registry/state/subject.h"
@@ -66,14 +67,16 @@ std::string listed_prefix(const Call& call) {
     if (prefix.starts_with(":*:")) {
         return prefix;
     }
-    return prefix.empty() && call.subject.empty() ? ":*:" : qualified(call.context, prefix);
+    return call.query.contains("subjectPrefix") || call.names_context
+               ? qualified(call.context, prefix)
+               : ":*:";
 }
 
 // A version of the schema that the caller may read, or null. One of the hinted subject comes first.
 const VersionName* readable_use(const Question& question, const Identified& identified,
                                 std::string_view hint) {
     const auto is_allowed = [&](const VersionName& use) {
-        return question.rights.allows(Operation::describe, use.subject);
+        return question.rights.may_read(use.subject, use.number);
     };
     auto use = std::ranges::find(identified.uses, qualified(identified.context, hint),
                                  &VersionName::subject);
@@ -108,7 +111,8 @@ const Identified* find_id(const State& state, const std::string& subject, std::i
 template <class Render>
 Outcome with_text(const Question& question, std::string_view context, const Content& content,
                   const Render& render) {
-    if (content.type != kProtobufType || question.call.parameter("format") != "serialized") {
+    const std::string format = lower_case(question.call.parameter("format"));
+    if (format.empty()) {
         return answer(render(content.text));
     }
     if (question.findings == nullptr || question.findings->source != content.text) {
@@ -118,11 +122,18 @@ Outcome with_text(const Question& question, std::string_view context, const Cont
         }
         return Decision{.examination = Examination{.content = content,
                                                    .dependencies = *std::move(dependencies),
-                                                   .serializes = true}};
+                                                   .format = format}};
     }
-    // A text that our parser refuses is served as it is stored.
-    return answer(
-        render(question.findings->refusal ? content.text : question.findings->content.text));
+    // A text that our parser refuses, or whose type has no such format, is served as it is stored.
+    const std::string& formatted = question.findings->formatted;
+    return answer(render(formatted.empty() ? content.text : formatted));
+}
+
+void describe(const Question& question, const StoredContent& content, ObjectText& object) {
+    if (!question.omits_new_members()) {
+        object.text("guid", guid_text(content.guid));
+    }
+    content.describe(object);
 }
 
 Outcome schema_reply(const Question& question, const Identified& identified,
@@ -134,11 +145,10 @@ Outcome schema_reply(const Question& question, const Identified& identified,
         }
         ObjectText object;
         // Clients resolve the references in the context of this subject.
-        if (identified.context != kDefaultContext) {
+        if (identified.context != kDefaultContext && !question.omits_new_members()) {
             object.text("subject", use.subject);
         }
-        object.text("guid", guid_text(content.guid));
-        content.describe(object);
+        describe(question, content, object);
         if (question.call.flag("fetchMaxId")) {
             const auto& ids = question.state.contexts().find(identified.context)->second;
             object.number("maxId", ids.rbegin()->first);
@@ -153,7 +163,7 @@ Outcome list_uses(const Question& question, const Identified& identified) {
     for (const VersionName& use : std::set(identified.uses.begin(), identified.uses.end())) {
         if ((question.state.version(use.subject, use.number)->is_deleted &&
              !question.call.flag("deleted")) ||
-            !question.rights.allows(Operation::describe, use.subject)) {
+            !question.rights.may_read(use.subject, use.number)) {
             continue;
         }
         if (question.call.route == Route::versions_of_id) {
@@ -170,7 +180,7 @@ Outcome list_referrers(const Question& question, const std::string& subject, std
     std::set<std::int32_t> ids;
     for (const VersionName& name : question.state.referrers(subject, number)) {
         if (const Version* const one = question.state.version(name.subject, name.number);
-            !one->is_deleted) {
+            !one->is_deleted || question.call.flag("deleted")) {
             ids.insert(one->id);
         }
     }
@@ -179,6 +189,22 @@ Outcome list_referrers(const Question& question, const std::string& subject, std
         page.offer(std::to_string(id));
     }
     return page.close();
+}
+
+OrRefusal<const Version*> latest_with_metadata(const Question& question,
+                                               const std::string& subject) {
+    const bool with_deleted = question.call.flag("deleted");
+    const Versions* const versions = OR_REFUSE(find_subject(question.state, subject, with_deleted));
+    for (auto at = versions->rbegin(); at != versions->rend(); ++at) {
+        const auto has = [&](const auto& property) {
+            return metadata_property(at->content->metadata, property.first) == property.second;
+        };
+        if ((with_deleted || !at->is_deleted) &&
+            std::ranges::all_of(question.call.properties, has)) {
+            return &*at;
+        }
+    }
+    return refuse(Code::no_schema, "No version of the subject has this metadata");
 }
 
 }  // namespace
@@ -203,12 +229,13 @@ OrRefusal<const Version*> find_version(const State& state, const std::string& su
     return version;
 }
 
-std::string version_json(std::string_view subject, const Version& version, std::string_view text) {
+std::string version_json(const Question& question, std::string_view subject, const Version& version,
+                         std::string_view text) {
     ObjectText object;
     object.text("subject", subject).number("version", version.number).number("id", version.id);
-    object.text("guid", guid_text(version.content->guid));
-    version.content->describe(object);
-    return object.text("schema", text).json("deleted", version.is_deleted ? "true" : "").close();
+    describe(question, *version.content, object);
+    const bool shows_deletion = version.is_deleted && !question.omits_new_members();
+    return object.text("schema", text).json("deleted", shows_deletion ? "true" : "").close();
 }
 
 Outcome in_any_context(const Question& question, const std::string& subject,
@@ -233,9 +260,12 @@ Outcome in_any_context(const Question& question, const std::string& subject,
 
 Outcome list_contexts(const Question& question) {
     Page page(question.call);
-    page.offer(json_string(kDefaultContext));
+    const std::string prefix = question.call.parameter("contextPrefix");
+    if (kDefaultContext.starts_with(prefix)) {
+        page.offer(json_string(kDefaultContext));
+    }
     for (const auto& [context, ids] : question.state.contexts()) {
-        if (context != kDefaultContext) {
+        if (context != kDefaultContext && context.starts_with(prefix)) {
             page.offer(json_string(context));
         }
     }
@@ -271,11 +301,52 @@ Outcome list_schemas(const Question& question) {
             const bool is_listed =
                 only_latest ? &version == latest : with_deleted || !version.is_deleted;
             if (is_listed && page.takes_next()) {
-                page.add(version_json(subject, version, version.content->text));
+                page.add(version_json(question, subject, version, version.content->text));
             }
         }
     }
     return page.close();
+}
+
+Outcome list_differences(const Question& question) {
+    // A list that left out the subjects of others would look like a clean result.
+    OR_REFUSE(question.rights.require(Operation::alter_configs, ""));
+    const std::string prefix = listed_prefix(question.call);
+    Page page(question.call);
+    for (const auto& [subject, number] : question.state.ignored()) {
+        page.offer(json_string(fmt::format(
+            "{}: a record of version {} has had no effect; the log says why", subject, number)));
+    }
+    Examination work{.is_survey = true};
+    std::size_t bytes = 0;
+    for (const auto& [subject, versions] : question.state.subjects()) {
+        if (!has_prefix(subject, prefix)) {
+            continue;
+        }
+        for (const std::string& difference : differing_settings(question, subject)) {
+            page.offer(json_string(fmt::format("{}: {}", subject, difference)));
+        }
+        for (const Version& version : versions) {
+            auto dependencies =
+                dependencies_of(question.state, context_of(subject), *version.content)
+                    .value_or(Dependencies());
+            bytes += cost_of(*version.content, dependencies);
+            if (bytes > 4 * kComparedBytesMax) {
+                return refuse(Code::bad_request,
+                              "The check is too large; divide it with subjectPrefix");
+            }
+            work.earlier.push_back(
+                {version.number, version.content, std::move(dependencies), subject});
+        }
+    }
+    if (question.findings == nullptr) {
+        return Decision{.examination = std::move(work)};
+    }
+    for (const std::string& flaw : question.findings->flaws) {
+        page.offer(json_string(flaw));
+    }
+    return question.findings->refusal ? Decision{.reply = *question.findings->refusal}
+                                      : page.close();
 }
 
 Outcome read_by_id(const Question& question, const std::string& subject) {
@@ -323,12 +394,14 @@ Outcome read_by_guid(const Question& question) {
 Outcome list_versions(const Question& question, const std::string& subject) {
     OR_REFUSE(question.rights.require(Operation::describe, subject));
     const bool only_deleted = question.call.flag("deletedOnly");
-    const bool with_deleted = only_deleted || question.call.flag("deleted");
+    const bool negates = question.call.flag("deletedAsNegative");
+    const bool with_deleted = only_deleted || negates || question.call.flag("deleted");
     const Versions* const versions = OR_REFUSE(find_subject(question.state, subject, with_deleted));
     Page page(question.call);
     for (const Version& version : *versions) {
         if (version.is_deleted ? with_deleted : !only_deleted) {
-            page.offer(std::to_string(version.number));
+            page.offer(
+                std::to_string(negates && version.is_deleted ? -version.number : version.number));
         }
     }
     return page.close();
@@ -336,16 +409,23 @@ Outcome list_versions(const Question& question, const std::string& subject) {
 
 Outcome read_version(const Question& question, const std::string& subject) {
     const Call& call = question.call;
-    OR_REFUSE(question.rights.require(Operation::describe, subject));
-    const Version* const version =
-        OR_REFUSE(find_version(question.state, subject, call.version, call.flag("deleted")));
+    const auto found =
+        call.route == Route::with_metadata
+            ? latest_with_metadata(question, subject)
+            : find_version(question.state, subject, call.version, call.flag("deleted"));
+    OR_REFUSE(found && call.route != Route::referenced_by
+                  ? question.rights.require_version(subject, (*found)->number)
+                  : question.rights.require(Operation::describe, subject));
+    const Version* const version = OR_REFUSE(found);
     if (call.route == Route::referenced_by) {
         return list_referrers(question, subject, version->number);
     }
-    return with_text(
-        question, context_of(subject), *version->content, [&](const std::string& text) {
-            return call.route == Route::version_text ? text : version_json(subject, *version, text);
-        });
+    return with_text(question, context_of(subject), *version->content,
+                     [&](const std::string& text) {
+                         return call.route == Route::version_text
+                                    ? text
+                                    : version_json(question, subject, *version, text);
+                     });
 }
 
 }  // namespace millrace::registry

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/text.h"
 #include "registry/api/contract.h"
 #include "registry/api/dependencies.h"
 #include "registry/api/routes.h"
@@ -12,20 +13,6 @@
 namespace millrace::registry {
 namespace {
 
-// Bounds the text that one request has parsed for comparisons, including that of references.
-constexpr std::size_t kComparedBytesMax = 64 << 20;
-
-// A reference counts as some bytes each time that it is followed.
-std::size_t cost_of(const Content& content, const Dependencies& dependencies) {
-    constexpr std::size_t kBytesPerReference = 256;
-    std::size_t bytes = content.text.size() + (content.references.size() * kBytesPerReference);
-    for (const Dependency& dependency : dependencies) {
-        bytes += dependency.content->text.size() +
-                 (dependency.content->references.size() * kBytesPerReference);
-    }
-    return bytes;
-}
-
 // The schema of a request, and the subject that it is meant for.
 struct Offer {
     const Question& question;
@@ -33,20 +20,35 @@ struct Offer {
     Content content;
     bool normalizes = false;
     std::vector<const Version*> versions;  // the latest first
+    // Without the right on the subject, a caller still finds the versions that references open.
+    Verdict right;
 };
 
-std::vector<Reference> sorted_references(std::vector<Reference> references) {
-    std::ranges::sort(references);
-    return references;
+bool has_same_references(const Offer& offer, const Content& stored) {
+    const auto sorted = [&](std::vector<Reference> references) {
+        for (Reference& reference : references) {
+            reference.subject = qualified(context_of(offer.subject), reference.subject);
+        }
+        std::ranges::sort(references);
+        return references;
+    };
+    return stored.references == offer.content.references ||
+           (stored.references.size() == offer.content.references.size() &&
+            sorted(stored.references) == sorted(offer.content.references));
 }
 
-OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, bool with_deleted) {
+OrRefusal<Offer> offer_of(const Question& question, const std::string& subject,
+                          Operation operation) {
     const State& state = question.state;
     Offer offer{.question = question,
                 .subject = subject,
                 .content = question.call.content,
                 .normalizes = question.call.flag("normalize") ||
-                              config_text(state, subject, "normalize") == "true"};
+                              config_text(state, subject, "normalize") == "true",
+                .right = question.rights.require(operation, subject)};
+    if (!offer.right && !question.rights.is_referred_to(subject)) {
+        OR_REFUSE(offer.right);
+    }
     if (question.call.keeps_latest_schema) {
         const auto latest = find_version(state, subject, kLatestVersion, false);
         if (!latest) {
@@ -67,14 +69,18 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, 
         }
     }
     for (const Reference& reference : offer.content.references) {
-        OR_REFUSE(question.rights.require(Operation::describe, reference.subject));
+        OR_REFUSE(question.rights.require_version(qualified(context_of(subject), reference.subject),
+                                                  reference.version));
     }
     if (offer.normalizes) {
         std::ranges::sort(offer.content.references);
     }
+    const bool with_deleted =
+        question.call.route == Route::look_up && question.call.flag("deleted");
     if (const Versions* const all = state.versions(subject)) {
         for (auto at = all->rbegin(); at != all->rend(); ++at) {
-            if (with_deleted || !at->is_deleted) {
+            if ((with_deleted || !at->is_deleted) &&
+                (offer.right || question.rights.may_read(subject, at->number))) {
                 offer.versions.push_back(&*at);
             }
         }
@@ -85,35 +91,77 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject, 
 // Serializers send neither metadata nor rules, and still have to find their schema.
 bool is_candidate(const Offer& offer, const Content& stored) {
     const Content& given = offer.content;
+    // A generated Avro class has the types of references inline. To register references in place
+    // of inline types is a change.
+    const bool may_be_inline =
+        given.references.empty() ||
+        (stored.references.empty() && offer.question.call.route == Route::look_up);
     return stored.type == given.type &&
-           (given.metadata.empty() || is_same_metadata(given.metadata, stored.metadata)) &&
+           (given.metadata.empty() || is_same_metadata(given.metadata, stored.metadata) ||
+            is_same_metadata(given.metadata, inherited_metadata(stored.metadata))) &&
            (given.rules.empty() || are_same_rules(given.rules, stored.rules)) &&
-           (stored.references == given.references ||
-            (offer.normalizes && sorted_references(stored.references) == given.references));
+           ((given.type == kAvroType && may_be_inline) || has_same_references(offer, stored));
 }
 
+// Java sends the entries of maps as messages. It counts them unless it asks for normalization.
+bool skips_entries(const Offer& offer) {
+    return offer.question.call.flag("normalize") && offer.content.text.contains("map_entry");
+}
+
+// A request that names a version is answered only by that one.
 const Version* same_version(const Offer& offer) {
     const Findings* const findings = offer.question.findings;
+    const Call& call = offer.question.call;
+    if (findings == nullptr && !call.parameter("format").empty()) {
+        return nullptr;
+    }
     const auto found = std::ranges::find_if(offer.versions, [&](const Version* one) {
-        return (findings != nullptr && one->content == findings->twin) ||
-               (one->content->text == offer.content.text && is_candidate(offer, *one->content));
+        const bool is_named = call.version == 0 || call.version == one->number ||
+                              (call.version == kLatestVersion && one == offer.versions.front());
+        const Content& stored = *one->content;
+        return is_named && ((findings != nullptr && one->content == findings->twin) ||
+                            (stored.text == offer.content.text && is_candidate(offer, stored) &&
+                             has_same_references(offer, stored) && !skips_entries(offer)));
     });
     return found == offer.versions.end() ? nullptr : *found;
 }
 
 OrRefusal<Examination> examination_of(const Offer& offer) {
-    Examination work{.content = offer.content,
-                     .dependencies = OR_REFUSE(dependencies_of(
-                         offer.question.state, context_of(offer.subject), offer.content)),
-                     .normalizes = offer.normalizes};
+    const Question& question = offer.question;
+    const auto resolve = [&](const Content& content) {
+        return dependencies_of(question.state, context_of(offer.subject), content);
+    };
+    const std::string validates = config_text(question.state, offer.subject, "validateNewSchemas");
+    Examination work{
+        .content = offer.content,
+        .dependencies = OR_REFUSE(resolve(offer.content)),
+        .normalizes = offer.normalizes,
+        .format = lower_case(question.call.parameter("format")),
+        .validates = validates.empty() ? question.validates_new_schemas : validates != "false",
+        .skips_entries = skips_entries(offer),
+        .may_skip_entries = offer.normalizes && question.call.route == Route::look_up,
+        .compares_twin = question.call.version != 0};
+    if (!offer.versions.empty()) {
+        const Version& latest = *offer.versions.front();
+        work.latest = {latest.number, latest.content,
+                       resolve(*latest.content).value_or(Dependencies())};
+    }
     // Those beyond the limit get their turn in a later request, when these have their hashes.
-    const std::size_t each = cost_of(Content(), work.dependencies);
     std::size_t bytes = 0;
     for (const Version* const version : offer.versions) {
-        const std::uint32_t hash = version->content->printed_hashes[offer.normalizes ? 1 : 0];
-        if (is_candidate(offer, *version->content) && (hash != 0 || bytes <= kComparedBytesMax)) {
-            work.candidates.push_back({version->content, hash});
-            bytes += hash != 0 ? 0 : version->content->text.size() + each;
+        const StoredContent& stored = *version->content;
+        if (!is_candidate(offer, stored)) {
+            continue;
+        }
+        if (has_same_references(offer, stored) &&
+            (stored.key_hash != 0 || bytes <= kComparedBytesMax)) {
+            bytes += stored.key_hash != 0 ? 0 : cost_of(stored, work.dependencies);
+            work.candidates.push_back({version->content, stored.key_hash});
+        } else if (bytes <= kComparedBytesMax) {
+            if (auto own = resolve(stored)) {
+                bytes += cost_of(stored, *own);
+                work.candidates.push_back({version->content, stored.key_hash, *std::move(own)});
+            }
         }
     }
     return work;
@@ -215,9 +263,10 @@ OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
 OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
     const State& state = offer.question.state;
     const Versions* const all = state.versions(offer.subject);
-    const std::int64_t next = std::int64_t{std::max(all == nullptr ? 0 : all->back().number,
-                                                    state.last_ignored(offer.subject))} +
-                              1;
+    const auto ignored = state.ignored().find(offer.subject);
+    const std::int64_t next =
+        1 + std::max<std::int64_t>(all == nullptr ? 0 : all->back().number,
+                                   ignored == state.ignored().end() ? 0 : ignored->second);
     const std::int32_t given = offer.question.call.version;
     if (given > 0 && state.version(offer.subject, given) != nullptr) {
         return refuse(
@@ -237,11 +286,22 @@ OrRefusal<std::int32_t> choose_version(const Offer& offer, bool is_import) {
     return static_cast<std::int32_t>(next);
 }
 
-// Python caches the answer, and expects Protobuf there in the form that it has sent.
+Decision found_version(const Offer& offer, const Version& version, std::string_view text) {
+    const Findings* const findings = offer.question.findings;
+    const bool is_formatted = findings != nullptr && !findings->formatted.empty();
+    return answer(version_json(offer.question, offer.subject, version,
+                               is_formatted ? findings->formatted : text));
+}
+
 Decision registered(const Offer& offer, const Version& version) {
-    const bool echoes = offer.content.type == kProtobufType;
-    return answer(
-        version_json(offer.subject, version, echoes ? offer.content.text : version.content->text));
+    const Content& stored = *version.content;
+    // Clients that execute rules take them from this answer.
+    if (offer.question.omits_new_members() && stored.metadata.empty() && stored.rules.empty()) {
+        return answer(ObjectText().number("id", version.id).close());
+    }
+    // Python caches the answer, and expects Protobuf there in the form that it has sent.
+    return found_version(offer, version,
+                         stored.type == kProtobufType ? offer.content.text : stored.text);
 }
 
 Outcome new_version(const Offer& offer, const Findings& findings, bool is_import) {
@@ -289,24 +349,23 @@ Verdict check_registrable(const Offer& offer, bool is_import) {
 }  // namespace
 
 Outcome look_up_schema(const Question& question, const std::string& subject) {
-    OR_REFUSE(question.rights.require(Operation::describe, subject));
-    const bool with_deleted = question.call.flag("deleted");
-    OR_REFUSE(find_subject(question.state, subject, with_deleted));
-    const Offer offer = OR_REFUSE(offer_of(question, subject, with_deleted));
+    const Offer offer = OR_REFUSE(offer_of(question, subject, Operation::describe));
+    OR_REFUSE(find_subject(question.state, subject, question.call.flag("deleted")));
     if (const Version* const same = same_version(offer)) {
-        return answer(version_json(subject, *same, same->content->text));
+        return found_version(offer, *same, same->content->text);
     }
     if (question.findings == nullptr) {
         return Decision{.examination = OR_REFUSE(examination_of(offer))};
     }
+    OR_REFUSE(offer.right);
     return std::unexpected(
         question.findings->refusal.value_or(refusal(Code::no_schema, "Schema not found")));
 }
 
 Outcome test_compatibility(const Question& question, const std::string& subject) {
     const Call& call = question.call;
-    OR_REFUSE(question.rights.require(Operation::describe, subject));
-    const Offer offer = OR_REFUSE(offer_of(question, subject, false));
+    const Offer offer = OR_REFUSE(offer_of(question, subject, Operation::describe));
+    OR_REFUSE(offer.right);
     const Version* only = nullptr;
     if (call.version > 0 || (call.version == kLatestVersion && !offer.versions.empty())) {
         only = OR_REFUSE(find_version(question.state, subject, call.version, false));
@@ -331,37 +390,38 @@ Outcome test_compatibility(const Question& question, const std::string& subject)
 
 Outcome register_schema(const Question& question, const std::string& subject) {
     const Call& call = question.call;
-    OR_REFUSE(question.rights.require(Operation::write, subject));
-    Offer offer = OR_REFUSE(offer_of(question, subject, false));
+    Offer offer = OR_REFUSE(offer_of(question, subject, Operation::write));
     const bool is_import = mode_of(question.state, subject) == SubjectMode::importing;
     if (call.id) {
-        std::erase_if(offer.versions, [&](const Version* one) {
-            return one->id != call.id || (call.version > 0 && one->number != call.version);
-        });
+        std::erase_if(offer.versions, [&](const Version* one) { return one->id != call.id; });
     }
     if (const Version* const same = same_version(offer)) {
         return registered(offer, *same);
     }
     if (question.findings == nullptr) {
         Examination work = OR_REFUSE(examination_of(offer));
-        if (question.may_write && !is_import) {
+        if (question.may_write && !is_import && offer.right) {
             OR_REFUSE(add_comparisons(offer, nullptr, work));
         }
         return Decision{.examination = std::move(work)};
     }
-    if (const auto& refused = question.findings->refusal) {
-        return std::unexpected(*refused);
+    OR_REFUSE(offer.right);
+    Findings findings = *question.findings;
+    // An import keeps the text unchecked, and with it the GUID that clients know. Protobuf may be
+    // base64, which is not stored.
+    const Content& given = offer.content;
+    const bool is_text = given.type == kProtobufType
+                             ? given.text.find_first_of(";{") != std::string::npos
+                             : given.type == kAvroType || given.type == kJsonType;
+    if (is_import && is_text && (findings.refusal || !offer.normalizes)) {
+        findings.content = given;
+    } else if (findings.refusal) {
+        return std::unexpected(*findings.refusal);
     }
     if (!question.may_write) {
         return refuse(Code::no_writer, "The subject does not have this schema yet");
     }
     OR_REFUSE(check_registrable(offer, is_import));
-    Findings findings = *question.findings;
-    // An import keeps the text, and with it the GUID that clients know. Protobuf may be base64.
-    if (is_import && !offer.normalizes &&
-        (offer.content.type != kProtobufType || offer.content.text.contains(';'))) {
-        findings.content.text = offer.content.text;
-    }
     return new_version(offer, findings, is_import);
 }
 

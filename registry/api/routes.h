@@ -17,6 +17,8 @@ inline Decision answer(std::string body) {
 Outcome list_contexts(const Question& question);
 Outcome list_subjects(const Question& question);
 Outcome list_schemas(const Question& question);
+// What a team that comes from Confluent's registry will find to behave differently.
+Outcome list_differences(const Question& question);
 Outcome read_by_id(const Question& question, const std::string& subject);
 Outcome read_by_guid(const Question& question);
 Outcome list_versions(const Question& question, const std::string& subject);
@@ -27,7 +29,8 @@ OrRefusal<const Version*> find_version(const State& state, const std::string& su
 OrRefusal<const Versions*> find_subject(const State& state, const std::string& subject,
                                         bool with_deleted);
 // The text is the stored one, unless the caller has asked for another form.
-std::string version_json(std::string_view subject, const Version& version, std::string_view text);
+std::string version_json(const Question& question, std::string_view subject, const Version& version,
+                         std::string_view text);
 // The subject of a request that names no context may be in any of them. Clients rely on that for
 // the references of a schema that they have found in another context.
 Outcome in_any_context(const Question& question, const std::string& subject,
@@ -63,5 +66,7 @@ std::string mode_name_of(const State& state, std::string_view subject);
 Verdict check_writable(const State& state, std::string_view subject);
 // Refuses a configuration that another registry has stored, and that this one would not enforce.
 Verdict check_enforceable(const State& state, std::string_view subject);
+// How the settings that are in force differ from those that Confluent's registry would apply.
+std::vector<std::string> differing_settings(const Question& question, std::string_view subject);
 
 }  // namespace millrace::registry

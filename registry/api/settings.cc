@@ -8,6 +8,7 @@
 
 #include "lib/base/enum_names.h"
 #include "lib/base/text.h"
+#include "registry/api/parameters.h"
 #include "registry/api/routes.h"
 #include "registry/state/subject.h"
 
@@ -21,13 +22,53 @@ constexpr auto kPolicies = std::to_array<std::string_view>({"STRICT", "LENIENT"}
 // In the order of SubjectMode.
 constexpr auto kModes =
     std::to_array<std::string_view>({"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"});
-constexpr auto kUnenforced = std::to_array<std::string_view>(
-    {"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet", "validateFields"});
+constexpr std::string_view kEveryContext = ":.__GLOBAL:";
+constexpr std::string_view kLevel = "compatibilityLevel";
 constexpr std::size_t kSettingBytesMax = 4096;
 
-bool asks_for(const OrderedJson& config, std::string_view member) {
-    const std::string json = json_in(config, member);
-    return !json.empty() && json != "false" && json != "{}";
+// The setting of the subject, its context or __GLOBAL, which is Confluent's order. With a member,
+// only a value that has it counts.
+const OrderedJson* nearest(const State& state, KeyType type, std::string_view subject,
+                           std::string_view member = {}) {
+    const std::string context = qualified(context_of(subject), "");
+    for (const std::string_view name : {subject, std::string_view(context), kEveryContext}) {
+        const OrderedJson* const value = state.setting(type, name);
+        if (value != nullptr && (member.empty() || !json_in(*value, member).empty())) {
+            return value;
+        }
+    }
+    return nullptr;
+}
+
+// Contexts also inherit from the default one, on which the settings of version 0.5 rely.
+const OrderedJson* inherited(const State& state, KeyType type, std::string_view subject,
+                             std::string_view member = {}) {
+    const OrderedJson* const value = nearest(state, type, subject, member);
+    return value != nullptr ? value : nearest(state, type, "", member);
+}
+
+std::string member_text(const OrderedJson* value, std::string_view member,
+                        std::string_view otherwise = {}) {
+    return value == nullptr || json_in(*value, member).empty() ? std::string(otherwise)
+                                                               : value->find(member)->text;
+}
+
+// Whether the level makes all the comparisons of the other one.
+bool covers(std::string_view level, std::string_view other) {
+    return other == "NONE" || level.starts_with(other) || level == "FULL_TRANSITIVE" ||
+           (level == "FULL" && !other.ends_with("_TRANSITIVE"));
+}
+
+// The first member that is in force and that this registry does not enforce, or an empty text.
+std::string_view unenforced(const State& state, std::string_view subject) {
+    for (const std::string_view member : split_text(kUnenforced, ' ')) {
+        const OrderedJson* const config = inherited(state, KeyType::config, subject, member);
+        if (config != nullptr && json_in(*config, member) != "false" &&
+            json_in(*config, member) != "{}") {
+            return member;
+        }
+    }
+    return {};
 }
 
 // Returns the member as JSON, which is empty if it is missing.
@@ -44,12 +85,14 @@ OrRefusal<std::string> choice_in(const OrderedJson& object, std::string_view mem
     return json_string(value);
 }
 
-// The members of a stored value, without those that `changed` has.
-std::string kept_members(const OrderedJson* stored, const OrderedJson& changed) {
+// The members of `changed`, followed by the others of a stored value.
+std::string merged(const OrderedJson* stored, const std::string& changed) {
+    const OrderedJson replaced = read_object(changed).value_or(OrderedJson());
     ObjectText object;
+    object.members_of(changed);
     if (stored != nullptr) {
         for (const OrderedJson& member : stored->children) {
-            if (member.key != "subject" && changed.find(member.key) == nullptr) {
+            if (member.key != "subject" && replaced.find(member.key) == nullptr) {
                 object.json(member.key, json_in(*stored, member.key));
             }
         }
@@ -70,12 +113,8 @@ std::string setting_json(const Question& question, KeyType type, const std::stri
     if (type == KeyType::mode) {
         return ObjectText().text("mode", mode_name_of(state, subject)).close();
     }
-    ObjectText object;
-    const OrderedJson* const config = state.inherited(type, subject);
-    if (config == nullptr || json_in(*config, "compatibilityLevel").empty()) {
-        object.text("compatibilityLevel", level_of(question, subject));
-    }
-    return object.members_of(kept_members(config, {})).close();
+    return merged(inherited(state, type, subject),
+                  ObjectText().text(kLevel, level_of(question, subject)).close());
 }
 
 std::unexpected<Reply> refuse_unset(KeyType type, const std::string& subject) {
@@ -88,7 +127,8 @@ std::unexpected<Reply> refuse_unset(KeyType type, const std::string& subject) {
 bool has_live_subject(const State& state, const std::string& scope) {
     const bool is_context = name_in_context(scope).empty();
     return std::ranges::any_of(state.subjects(), [&](const auto& entry) {
-        return (is_context ? entry.first.starts_with(scope) : entry.first == scope) &&
+        return (is_context ? scope == kEveryContext || entry.first.starts_with(scope)
+                           : entry.first == scope) &&
                !std::ranges::all_of(entry.second, &Version::is_deleted);
     });
 }
@@ -96,13 +136,24 @@ bool has_live_subject(const State& state, const std::string& scope) {
 }  // namespace
 
 std::string config_text(const State& state, std::string_view subject, std::string_view member) {
-    const OrderedJson* const config = state.inherited(KeyType::config, subject, member);
-    return config == nullptr ? "" : config->find(member)->text;
+    return member_text(inherited(state, KeyType::config, subject, member), member);
 }
 
 std::string level_of(const Question& question, std::string_view subject) {
-    const std::string level = config_text(question.state, subject, "compatibilityLevel");
-    return level.empty() ? std::string(question.default_level) : level;
+    const State& state = question.state;
+    const OrderedJson* const config = nearest(state, KeyType::config, subject, kLevel);
+    std::string level = member_text(config, kLevel, question.default_level);
+    if (subject == kEveryContext ||
+        (config != nullptr && config != state.setting(KeyType::config, kEveryContext))) {
+        return level;
+    }
+    // The level of the default context can make another context stricter, but not laxer.
+    std::string least = member_text(state.setting(KeyType::config, ""), kLevel, "NONE");
+    if (config == nullptr) {
+        return covers(level, least) ? level : least;
+    }
+    return std::string(*std::ranges::find_if(
+        kLevels, [&](std::string_view one) { return covers(one, level) && covers(one, least); }));
 }
 
 Result<std::string> checked_level(std::string_view name) {
@@ -120,14 +171,12 @@ SubjectMode mode_of(const State& state, std::string_view subject) {
 }
 
 std::string mode_name_of(const State& state, std::string_view subject) {
-    const auto in_force = [&state](std::string_view of) {
-        const OrderedJson* const value = state.inherited(KeyType::mode, of, "mode");
-        return value == nullptr ? "READWRITE" : value->find("mode")->text;
-    };
-    const std::string global = in_force("");
-    return enum_named<SubjectMode>(kModes, global) == SubjectMode::read_only_override
-               ? global
-               : in_force(subject);
+    for (const std::string_view all : {std::string_view(), kEveryContext}) {
+        if (member_text(state.setting(KeyType::mode, all), "mode") == "READONLY_OVERRIDE") {
+            return "READONLY_OVERRIDE";
+        }
+    }
+    return member_text(inherited(state, KeyType::mode, subject, "mode"), "mode", kModes[0]);
 }
 
 Verdict check_writable(const State& state, std::string_view subject) {
@@ -140,16 +189,45 @@ Verdict check_writable(const State& state, std::string_view subject) {
 }
 
 Verdict check_enforceable(const State& state, std::string_view subject) {
-    for (const std::string_view member : kUnenforced) {
-        const OrderedJson* const config = state.inherited(KeyType::config, subject, member);
-        if (config != nullptr && asks_for(*config, member)) {
-            return refuse(Code::not_permitted,
-                          fmt::format("The configuration of the subject '{}' has {}, which this "
-                                      "registry does not enforce; delete that configuration",
-                                      subject, member));
-        }
+    if (const std::string_view member = unenforced(state, subject); !member.empty()) {
+        return refuse(Code::not_permitted,
+                      fmt::format("The configuration of the subject '{}' has {}, which this "
+                                  "registry does not enforce; delete that configuration",
+                                  subject, member));
     }
     return {};
+}
+
+std::vector<std::string> differing_settings(const Question& question, std::string_view subject) {
+    const State& state = question.state;
+    std::vector<std::string> found;
+    const auto compare = [&](std::string_view name, std::string_view ours,
+                             std::string_view theirs) {
+        if (ours != theirs) {
+            found.push_back(fmt::format("{} is '{}' in place of '{}'", name, ours, theirs));
+        }
+    };
+    const OrderedJson* const config = nearest(state, KeyType::config, subject);
+    compare(kLevel, level_of(question, subject),
+            member_text(config, kLevel, question.default_level));
+    compare(
+        "mode",
+        mode_of(state, subject) == SubjectMode::unknown ? "READONLY" : mode_name_of(state, subject),
+        member_text(nearest(state, KeyType::mode, subject), "mode", kModes[0]));
+    // There, only a subject's own configuration is completed, and by that of the default context.
+    const OrderedJson* const rest =
+        config == state.setting(KeyType::config, subject) && config != nullptr
+            ? state.setting(KeyType::config, "")
+            : nullptr;
+    for (const std::string_view name : {"normalize", "compatibilityGroup", "compatibilityPolicy"}) {
+        const std::string ours = config_text(state, subject, name);
+        compare(name, ours == "LOGICAL" ? "STRICT" : ours,
+                member_text(config, name, member_text(rest, name)));
+    }
+    if (const std::string_view member = unenforced(state, subject); !member.empty()) {
+        found.push_back(fmt::format("new versions are refused until {} is deleted", member));
+    }
+    return found;
 }
 
 Outcome read_setting(const Question& question, KeyType type) {
@@ -157,7 +235,8 @@ Outcome read_setting(const Question& question, KeyType type) {
     if (!name_in_context(subject).empty()) {
         OR_REFUSE(question.rights.require(Operation::describe, subject));
     }
-    if (!subject.empty() && question.state.setting(type, subject) == nullptr &&
+    if (!subject.empty() && subject != kEveryContext &&
+        question.state.setting(type, subject) == nullptr &&
         !question.call.flag("defaultToGlobal")) {
         return refuse_unset(type, subject);
     }
@@ -168,19 +247,15 @@ Outcome set_config(const Question& question) {
     const Call& call = question.call;
     OR_REFUSE(question.rights.require(Operation::alter_configs, call.subject));
     OR_REFUSE(check_writable(question.state, call.subject));
-    for (const std::string_view member : kUnenforced) {
-        if (asks_for(call.settings, member)) {
-            return refuse(Code::bad_level, fmt::format("This registry does not have {}", member));
-        }
-    }
     const std::string level =
         OR_REFUSE(choice_in(call.settings, "compatibility", kLevels, Code::bad_level));
     ObjectText rest;
     rest.json("compatibilityPolicy", OR_REFUSE(choice_in(call.settings, "compatibilityPolicy",
                                                          kPolicies, Code::bad_level)));
-    for (const std::string_view member : {"alias", "compatibilityGroup", "normalize"}) {
+    for (const std::string_view member :
+         {"alias", "compatibilityGroup", "normalize", "validateNewSchemas", "validateFields"}) {
         const std::string json = json_in(call.settings, member);
-        const bool is_flag = member == "normalize";
+        const bool is_flag = member == "normalize" || member.starts_with("validate");
         const bool is_valid = is_flag ? json == "true" || json == "false" : json.starts_with('"');
         if (!json.empty() && (!is_valid || json.size() > kSettingBytesMax)) {
             return refuse(Code::bad_level, fmt::format("{} must be {}", member,
@@ -189,17 +264,14 @@ Outcome set_config(const Question& question) {
         rest.json(member, json);
     }
     const std::string others = rest.close();
-    const std::string changed =
-        ObjectText().json("compatibilityLevel", level).members_of(others).close();
+    const std::string changed = ObjectText().json(kLevel, level).members_of(others).close();
     if (changed == "{}") {
         return refuse(Code::bad_level, "The body sets nothing; the level is named compatibility");
     }
-    const std::string kept = kept_members(question.state.setting(KeyType::config, call.subject),
-                                          read_object(changed).value_or(OrderedJson()));
+    const std::string all = merged(question.state.setting(KeyType::config, call.subject), changed);
     Decision decision =
         answer(ObjectText().json("compatibility", level).members_of(others).close());
-    decision.records.push_back(setting_record(
-        KeyType::config, call.subject, ObjectText().members_of(changed).members_of(kept).close()));
+    decision.records.push_back(setting_record(KeyType::config, call.subject, all));
     return decision;
 }
 

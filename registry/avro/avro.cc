@@ -12,8 +12,16 @@ class AvroSchema final : public Schema {
  public:
     explicit AvroSchema(avro::Model model) : x_model(std::move(model)) {}
 
-    std::string canonical() const override { return print(KeyOrder::given); }
-    std::string normalized() const override { return print(KeyOrder::sorted); }
+    std::string canonical() const override { return print(avro::Form::canonical); }
+    std::string normalized() const override { return print(avro::Form::normalized); }
+    std::string key() const override {
+        const auto text = avro::print_model(x_model, avro::Form::key);
+        return text ? *text : normalized();
+    }
+    std::string in_format(std::string_view format) const override {
+        return format == "resolved" ? print_model(x_model, avro::Form::resolved).value_or("") : "";
+    }
+    const Faults& faults() const override { return x_model.faults; }
 
     Result<std::vector<Incompatibility>> check_reads(const Schema& writer,
                                                      const ComparisonOptions&) const override {
@@ -23,8 +31,8 @@ class AvroSchema final : public Schema {
     }
 
  private:
-    std::string print(KeyOrder properties) const {
-        Result<std::string> text = avro::print_model(x_model, properties);
+    std::string print(avro::Form form) const {
+        Result<std::string> text = avro::print_model(x_model, form);
         CHECK(text.has_value());
         return std::move(*text);
     }
@@ -34,7 +42,7 @@ class AvroSchema final : public Schema {
 
 // The canonical text is what is stored, so it has to be readable.
 Status check_canonical(const avro::Model& model, std::span<const Referenced> references) {
-    const std::string text = TRY(avro::print_model(model, KeyOrder::given));
+    const std::string text = TRY(avro::print_model(model, avro::Form::canonical));
     TRY(avro::parse_model(text, references, avro::Origin::stored));
     return {};
 }

@@ -5,12 +5,10 @@
 
 namespace millrace::registry {
 
-Result<std::unique_ptr<const Schema>> parse_avro(std::string_view text,
-                                                 std::span<const Referenced> references);
+Parser parse_avro;
 
 // For a schema that is already registered. Other registries accept wrong defaults and names, so
-// those are not checked. The limits of size are doubled, since canonical text can be the longer.
-Result<std::unique_ptr<const Schema>> parse_stored_avro(std::string_view text,
-                                                        std::span<const Referenced> references);
+// those become faults. The limits of size are doubled, since canonical text can be the longer.
+Parser parse_stored_avro;
 
 }  // namespace millrace::registry

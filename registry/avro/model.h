@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/ordered_json.h"
+#include "registry/schema/schema.h"
 
 namespace millrace::registry::avro {
 
@@ -92,6 +93,7 @@ struct Model {
     const Type* root = nullptr;
     // The canonical text defines a type elsewhere than the given one, or makes a name ambiguous.
     bool is_rearranged = false;
+    Faults faults;  // wrong names and defaults, without those of the references
 };
 
 // A user's text for a message: in quotes, on one line, and cut if it is long.

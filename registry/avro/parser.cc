@@ -140,7 +140,21 @@ class ModelBuilder {
         for (const auto& [type, place] : x_added) {
             TRY(resolve_parts(*type, place));
         }
-        return x_is_strict ? check_defaults() : Status();
+        return {};
+    }
+
+    Status check_defaults() {
+        DefaultChecker checker;
+        for (const auto& [type, place] : x_added) {
+            for (const Field& field : type->fields) {
+                if (const Status checked = checker.check(field); !checked) {
+                    const auto fault = Place{type, field.name}.refuse(checked.error().message,
+                                                                      checked.error().code);
+                    TRY(tolerates(fault.error().message) ? Status() : Status(fault));
+                }
+            }
+        }
+        return {};
     }
 
     void mark_as_referenced() {
@@ -148,6 +162,7 @@ class ModelBuilder {
             type->is_referenced = true;
         }
         x_added.clear();
+        x_model.faults.clear();
     }
 
     Model take() { return std::move(x_model); }
@@ -231,20 +246,17 @@ class ModelBuilder {
         return &type;
     }
 
-    Status check_name(std::string_view what, std::string_view name, Place place) const {
+    Status check_name(std::string_view what, std::string_view name, Place place) {
         if (name.size() > kNameBytesMax) {
             return place.refuse(fmt::format("the {} {} has more than {} bytes", what,
                                             in_quotes(name), kNameBytesMax),
                                 Errc::too_large);
         }
-        if (!x_is_strict) {
-            return {};
-        }
         const bool is_valid =
             what == "namespace"
                 ? name.empty() || std::ranges::all_of(split_text(name, '.'), is_valid_name)
                 : is_valid_name(name);
-        if (!is_valid) {
+        if (!is_valid && !tolerates(fmt::format("the {} {} is not valid", what, in_quotes(name)))) {
             return place.refuse(
                 fmt::format("the {} {} is not valid; a name starts with a letter or an underscore, "
                             "and has only letters, digits and underscores",
@@ -253,7 +265,7 @@ class ModelBuilder {
         return {};
     }
 
-    Status read_name(Type& type, Place outer) const {
+    Status read_name(Type& type, Place outer) {
         const OrderedJson* const name = string_at(*type.json, "name");
         if (name == nullptr) {
             return outer.refuse(
@@ -301,7 +313,7 @@ class ModelBuilder {
         return {};
     }
 
-    Status read_symbols(Type& type) const {
+    Status read_symbols(Type& type) {
         const Place place{&type, {}};
         const OrderedJson* const list = type.json->find("symbols");
         if (list == nullptr || !list->is_array() ||
@@ -405,17 +417,12 @@ class ModelBuilder {
         return type.kind == Kind::union_of ? check_union(type, place) : Status();
     }
 
-    Status check_defaults() const {
-        DefaultChecker checker;
-        for (const auto& [type, place] : x_added) {
-            for (const Field& field : type->fields) {
-                if (const Status checked = checker.check(field); !checked) {
-                    return Place{type, field.name}.refuse(checked.error().message,
-                                                          checked.error().code);
-                }
-            }
+    // Whether parsing goes on in spite of the fault.
+    bool tolerates(const std::string& fault) {
+        if (x_model.faults.size() < kFaultsMax) {
+            x_model.faults.insert(fault);
         }
-        return {};
+        return !x_is_strict;
     }
 
     SourceReader x_reader;
@@ -438,6 +445,7 @@ Result<Model> parse_model(std::string_view text, std::span<const Referenced> ref
         builder.mark_as_referenced();
     }
     TRY(builder.add(text, origin));
+    TRY(builder.check_defaults());
     return builder.take();
 }
 

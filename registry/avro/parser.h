@@ -9,7 +9,7 @@
 
 namespace millrace::registry::avro {
 
-// The defaults and names of a stored schema are not checked. References count as stored.
+// Wrong defaults and names of a stored schema are only noted. References count as stored.
 enum class Origin : std::uint8_t { fresh, stored };
 
 Result<Model> parse_model(std::string_view text, std::span<const Referenced> references,

@@ -42,7 +42,10 @@ std::string properties_of(const OrderedJson* object, Keys reserved, KeyOrder ord
 
 class Printer {
  public:
-    explicit Printer(KeyOrder order) : x_order(order) {}
+    explicit Printer(Form form)
+        : x_form(form),
+          x_order(form == Form::normalized || form == Form::key ? KeyOrder::sorted
+                                                                : KeyOrder::given) {}
 
     Result<std::string> print(const Type& root) {
         type(root, "", 0);
@@ -87,7 +90,8 @@ class Printer {
     }
 
     void named(const Type& type, std::string_view space, std::size_t depth) {
-        if (type.first->is_referenced || !x_defined.insert(type.first).second) {
+        if ((type.first->is_referenced && x_form < Form::resolved) ||
+            !x_defined.insert(type.first).second) {
             name(type.name, space);
             return;
         }
@@ -118,7 +122,7 @@ class Printer {
         if (!type.aliases.empty()) {
             key("aliases");
             x_out += '[';
-            for (const Name& alias : type.aliases) {
+            for (const Name& alias : in_order(type.aliases)) {
                 separate();
                 name(alias, type.name.space);
             }
@@ -136,15 +140,24 @@ class Printer {
         doc(*field.json);
         if (field.default_value != nullptr) {
             key("default");
-            append_json(x_out, *field.default_value);
+            append_json(x_out, *field.default_value,
+                        x_form == Form::key ? x_order : KeyOrder::given);
         }
         if (!field.order.empty()) {
             member("order", field.order);
         }
         if (!field.aliases.empty()) {
-            strings("aliases", field.aliases);
+            strings("aliases", in_order(field.aliases));
         }
         x_out += properties_of(field.json, kFieldKeys, x_order) + '}';
+    }
+
+    template <class Alias>
+    std::vector<Alias> in_order(std::vector<Alias> aliases) const {
+        if (x_form == Form::key) {
+            std::ranges::sort(aliases);
+        }
+        return aliases;
     }
 
     void name(const Name& name, std::string_view space) {
@@ -188,6 +201,7 @@ class Printer {
         }
     }
 
+    Form x_form;
     KeyOrder x_order;
     std::string x_out;
     std::set<const Type*> x_defined;
@@ -215,8 +229,8 @@ bool is_same_field(const Field& a, const Field& b) {
 
 }  // namespace
 
-Result<std::string> print_model(const Model& model, KeyOrder properties) {
-    return Printer(properties).print(*model.root);
+Result<std::string> print_model(const Model& model, Form form) {
+    return Printer(form).print(*model.root);
 }
 
 bool is_same_definition(const Type& a, const Type& b) {

@@ -28,17 +28,21 @@ class AssertionReader {
         : x_documents(documents), x_schema(*schema.value), x_draft(schema.resource->draft) {}
 
     Result<Assertions> read() {
-        TRY(read_types());
-        TRY(read_constants());
-        TRY(read_bound("minimum", "exclusiveMinimum", &Range::low, &Range::excludes_low));
-        TRY(read_bound("maximum", "exclusiveMaximum", &Range::high, &Range::excludes_high));
+        TRY(x_documents.tolerate(read_types()));
+        TRY(x_documents.tolerate(read_constants()));
+        TRY(x_documents.tolerate(
+            read_bound("minimum", "exclusiveMinimum", &Range::low, &Range::excludes_low)));
+        TRY(x_documents.tolerate(
+            read_bound("maximum", "exclusiveMaximum", &Range::high, &Range::excludes_high)));
         for (const CountKeywords& keywords : kCountKeywords) {
             if (x_draft >= keywords.first) {
-                TRY(read_count(keywords.low, (x_own.*keywords.range).low));
-                TRY(read_count(keywords.high, (x_own.*keywords.range).high));
+                TRY(x_documents.tolerate(read_count(keywords.low, (x_own.*keywords.range).low)));
+                TRY(x_documents.tolerate(read_count(keywords.high, (x_own.*keywords.range).high)));
             }
         }
-        TRY(read_others());
+        TRY(x_documents.tolerate(read_others()));
+        TRY(x_documents.tolerate(read_required()));
+        x_own.evaluates_contained = x_draft == Draft::v2020 && x_schema.find("contains") != nullptr;
         return std::move(x_own);
     }
 
@@ -53,6 +57,7 @@ class AssertionReader {
         for (const OrderedJson& name : is_list ? std::span(type->children) : std::span(type, 1)) {
             const Types types = name.is_string() ? types_named(name.text) : 0;
             if (types == 0) {
+                x_own.types = kAnyType;
                 return x_documents.fault(
                     name,
                     unicode::excerpt(identity_of(name)) +
@@ -142,7 +147,7 @@ class AssertionReader {
             if (!value->is_string()) {
                 return x_documents.fault(*value, "it must be a string with a regular expression");
             }
-            TRY(check_pattern(x_documents, *value, value->text));
+            TRY(x_documents.tolerate(check_pattern(x_documents, *value, value->text)));
             x_own.pattern = value->text;
         }
         if (const OrderedJson* value = x_schema.find("uniqueItems")) {
@@ -151,10 +156,13 @@ class AssertionReader {
             }
             x_own.has_unique_items = value->text == "true";
         }
+        return {};
+    }
+
+    Status read_required() {
         if (const OrderedJson* value = x_schema.find("required")) {
             x_own.required = TRY(read_names(x_documents, *value));
         }
-        x_own.evaluates_contained = x_draft == Draft::v2020 && x_schema.find("contains") != nullptr;
         return {};
     }
 

@@ -134,9 +134,10 @@ Result<Resource*> Documents::identify(const OrderedJson& schema, Resource* aroun
     if (is_document || !text_at(schema, id_keyword(draft)).empty()) {
         const Result<std::optional<Draft>> named = draft_named(text_at(schema, "$schema"));
         if (!named) {
-            return fault(*schema.find("$schema"), named.error().message, named.error().code);
+            TRY(tolerate(
+                fault(*schema.find("$schema"), named.error().message, named.error().code)));
         }
-        draft = named->value_or(draft);
+        draft = named ? named->value_or(draft) : draft;
     }
     const std::string_view id = address_of(text_at(schema, id_keyword(draft)));
     const bool is_hidden = draft <= Draft::v7 && schema.find("$ref") != nullptr;
@@ -221,6 +222,10 @@ Result<Located> Documents::follow(const OrderedJson& ref, const Resource& around
     }
     for (const std::string& key : keys_of_pointer(fragment)) {
         const OrderedJson* child = child_at(*target.value, key);
+        if (child == nullptr && key == "$defs" && x_is_stored) {  // as in Confluent's registry
+            child = target.value->find("definitions");
+            TRY(tolerate(fault(*target.value, "a $ref names $defs in place of definitions")));
+        }
         if (child == nullptr) {
             const bool is_inner = resource->root != root().value;
             return fault(ref, fmt::format("{} leads nowhere, because {} has no {} there",
@@ -254,6 +259,16 @@ std::string Documents::whole_text() const {
         append_json(text, document.value, KeyOrder::sorted);
     }
     return text;
+}
+
+Status Documents::tolerate(Status status) const {
+    // Each fault costs a search for its place, so repeated ones count too.
+    if (status || !x_is_stored || status.error().code == Errc::too_large ||
+        ++x_tolerated > kFaultsMax) {
+        return status;
+    }
+    x_faults.insert(status.error().message);
+    return {};
 }
 
 std::unexpected<Error> Documents::fault(const OrderedJson& value, std::string_view message,

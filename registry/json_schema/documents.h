@@ -29,7 +29,7 @@ struct Located {
 
 class Documents {
  public:
-    Documents() = default;
+    explicit Documents(bool is_stored = false) : x_is_stored(is_stored) {}
     Documents(const Documents&) = delete;
     Documents& operator=(const Documents&) = delete;
 
@@ -50,6 +50,9 @@ class Documents {
     // An error whose message starts with the place of the value.
     std::unexpected<Error> fault(const OrderedJson& value, std::string_view message,
                                  Errc code = Errc::malformed) const;
+    // In a stored schema, it notes the error and returns none. The faulty keyword has no effect.
+    Status tolerate(Status status) const;
+    const Faults& faults() const { return x_faults; }
 
  private:
     struct Document {
@@ -62,6 +65,9 @@ class Documents {
     Result<Resource*> identify(const OrderedJson& schema, Resource* around);
     void note_anchors(const OrderedJson& schema, Resource& resource);
 
+    bool x_is_stored;
+    mutable Faults x_faults;  // only parsing adds to them
+    mutable std::size_t x_tolerated = 0;
     std::deque<Document> x_documents;
     std::deque<Resource> x_resources;
     std::map<std::string, const Resource*> x_by_name;

@@ -125,7 +125,7 @@ class GraphBuilder {
             const OrderedJson& member = value.children[at];
             const Applicator* applicator = applicator_of(member, draft);
             if (applicator == nullptr) {
-                TRY(add_ref(node, member, *schema.resource));
+                TRY(x_documents.tolerate(add_ref(node, member, *schema.resource)));
             } else if (applicator->role ? !is_only_ref : !schema.resource->is_referenced) {
                 TRY(add_subschemas(node, member, *applicator, schema));
             }
@@ -171,7 +171,9 @@ class GraphBuilder {
 
     Status add_subschemas(Node& node, const OrderedJson& member, const Applicator& applicator,
                           Located parent) {
-        TRY(check_form(member, applicator));
+        if (Status form = check_form(member, applicator); !form) {
+            return x_documents.tolerate(std::move(form));
+        }
         const OrderedJson* items = parent.value->find("items");
         const bool has_effect = applicator.role && (member.key != "additionalItems" ||
                                                     (items != nullptr && items->is_array()));
@@ -182,13 +184,14 @@ class GraphBuilder {
             if (member.key == "dependentRequired") {
                 TRY(read_names(x_documents, child));
             } else if (applicator.role == Role::pattern_property) {
-                TRY(check_pattern(x_documents, child, child.key));
+                TRY(x_documents.tolerate(check_pattern(x_documents, child, child.key)));
             }
-            const Node* target =
-                TRY(node_for(x_documents.locate(child, *parent.resource), may_be_names));
-            if (has_effect) {
+            const auto target = node_for(x_documents.locate(child, *parent.resource), may_be_names);
+            if (!target) {
+                TRY(x_documents.tolerate(fail(target.error())));
+            } else if (has_effect) {
                 node.edges.push_back(
-                    {*applicator.role, is_one ? std::string_view() : child.key, target});
+                    {*applicator.role, is_one ? std::string_view() : child.key, *target});
             }
         }
         return {};

@@ -10,13 +10,20 @@ namespace {
 
 class JsonSchema final : public Schema {
  public:
-    Status parse(std::string_view text, std::span<const Referenced> references) {
-        TRY(x_documents.load(text, references));
-        return build_graph(x_documents, x_graph);
+    explicit JsonSchema(bool is_stored) : x_documents(is_stored) {}
+
+    static Result<std::unique_ptr<const Schema>> parse(std::string_view text,
+                                                       std::span<const Referenced> references,
+                                                       bool is_stored) {
+        auto schema = std::make_unique<JsonSchema>(is_stored);
+        TRY(schema->x_documents.load(text, references));
+        TRY(build_graph(schema->x_documents, schema->x_graph));
+        return schema;
     }
 
     std::string canonical() const override { return printed(KeyOrder::given); }
     std::string normalized() const override { return printed(KeyOrder::sorted); }
+    const Faults& faults() const override { return x_documents.faults(); }
 
     Result<std::vector<Incompatibility>> check_reads(
         const Schema& writer, const ComparisonOptions& options) const override {
@@ -53,9 +60,12 @@ class JsonSchema final : public Schema {
 
 Result<std::unique_ptr<const Schema>> parse_json_schema(std::string_view text,
                                                         std::span<const Referenced> references) {
-    auto schema = std::make_unique<json_schema::JsonSchema>();
-    TRY(schema->parse(text, references));
-    return std::unique_ptr<const Schema>(std::move(schema));
+    return json_schema::JsonSchema::parse(text, references, false);
+}
+
+Result<std::unique_ptr<const Schema>> parse_stored_json(std::string_view text,
+                                                        std::span<const Referenced> references) {
+    return json_schema::JsonSchema::parse(text, references, true);
 }
 
 }  // namespace millrace::registry

@@ -15,7 +15,7 @@
 #include "lib/base/base64.h"
 #include "registry/protobuf/budget.h"
 #include "registry/protobuf/built_in.h"
-#include "registry/protobuf/library.h"
+#include "registry/protobuf/declarations.h"
 
 namespace millrace::registry::protobuf {
 namespace {
@@ -27,6 +27,7 @@ constexpr std::string_view kMetaPath = "confluent/meta.proto";
 struct SourceFile {
     pb::FileDescriptorProto proto;
     pb::compiler::SourceLocationTable locations;  // empty for a descriptor
+    FieldNames renamed;
 };
 
 class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
@@ -35,6 +36,9 @@ class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
 
     void AddError(const std::string& file, const std::string& element, const pb::Message* part,
                   ErrorLocation location, const std::string& text) override {
+        if (faults.size() < kFaultsMax) {  // an unknown option is one fault, wherever it is used
+            faults.insert((location == OPTION_NAME ? "" : element + ": ") + reason(text));
+        }
         if (!message.empty()) {
             return;
         }
@@ -50,6 +54,7 @@ class FirstBuildError final : public pb::DescriptorPool::ErrorCollector {
     }
 
     std::string message;
+    Faults faults;
     bool is_about_meta_option = false;
 
  private:
@@ -96,7 +101,8 @@ bool lacks_meta_import(const pb::FileDescriptorProto& proto, const FirstBuildErr
 
 class Loader {
  public:
-    Loader(pb::DescriptorPool& pool, std::span<const Referenced> references) : pool_(pool) {
+    Loader(FileSet& files, std::span<const Referenced> references, bool takes_outlines)
+        : files_(files), pool_(*files.pool), takes_outlines_(takes_outlines) {
         for (const Referenced& reference : references) {
             texts_[reference.name] = reference.text;
         }
@@ -117,16 +123,48 @@ class Loader {
             TRY(load_import(std::string(kDescriptorPath)));
         }
         source.proto.set_name(name);
+        if (name == kRootName) {
+            files_.indexes = raised_indexes(source.proto, is_text);
+            files_.key = takes_outlines_ ? unresolved_key(source.proto) : "";
+        }
+        source.renamed = rename_similar_fields(source.proto);
         FirstBuildError errors(source);
         Result<const pb::FileDescriptor*> file = build(source, errors);
         if (!file && lacks_meta_import(source.proto, errors)) {
             TRY(load_import(std::string(kMetaPath)));
             source.proto.add_dependency(std::string(kMetaPath));
-            errors.message.clear();
+            file = build(source, errors);
+        }
+        if (!file && takes_outlines_) {
+            files_.faults.merge(errors.faults);
+            reduce_to_outline(source.proto);
             file = build(source, errors);
         }
         importers_.pop_back();
         return in_file(name, std::move(file));
+    }
+
+    // The files have passed all checks with their fields renamed. A pool that builds lazily skips
+    // the check of similar names, and defers nothing, since it gets the imports first.
+    Status restore_renamed_fields() {
+        if (takes_outlines_ ||
+            std::ranges::all_of(built_, [](const auto& one) { return one.second.empty(); })) {
+            return {};
+        }
+        auto pool = std::make_unique<pb::DescriptorPool>();
+        pool->InternalSetLazilyBuildDependencies();
+        for (const auto& [file, names] : built_) {
+            SourceFile source;
+            file->CopyTo(&source.proto);
+            restore_names(source.proto, names);
+            FirstBuildError errors(source);
+            files_.root = pool->BuildFileCollectingErrors(source.proto, &errors);
+            if (files_.root == nullptr) {
+                return fail(Errc::malformed, errors.message);
+            }
+        }
+        files_.pool = std::move(pool);
+        return {};
     }
 
  private:
@@ -158,10 +196,13 @@ class Loader {
     }
 
     Result<const pb::FileDescriptor*> build(const SourceFile& source, FirstBuildError& errors) {
+        errors.message.clear();
+        errors.faults.clear();
         const pb::FileDescriptor* file = pool_.BuildFileCollectingErrors(source.proto, &errors);
         if (file == nullptr) {
             return fail(Errc::malformed, errors.message);
         }
+        built_.emplace_back(file, source.renamed);
         return file;
     }
 
@@ -187,6 +228,9 @@ class Loader {
             TRY(in_file(path, build(source, errors)));
         } else if (const std::optional<std::string> text = built_in_text(path)) {
             TRY(load(path, *text));
+        } else if (takes_outlines_) {
+            files_.faults.insert("no reference has the import " + unicode::excerpt(path));
+            TRY(load(path, R"(syntax = "proto3";)"));
         } else {
             const std::string message = fmt::format(
                 "the import \"{}\" is not built in, and no reference has that name; register the "
@@ -197,7 +241,10 @@ class Loader {
         return {};
     }
 
+    FileSet& files_;
     pb::DescriptorPool& pool_;
+    bool takes_outlines_;
+    std::vector<std::pair<const pb::FileDescriptor*, FieldNames>> built_;  // the root is the last
     std::map<std::string_view, std::string_view> texts_;
     std::vector<std::string> importers_;  // the files that are being loaded, outermost first
     Budget budget_;
@@ -205,9 +252,12 @@ class Loader {
 
 }  // namespace
 
-Result<FileSet> load_files(std::string_view text, std::span<const Referenced> references) {
+Result<FileSet> load_files(std::string_view text, std::span<const Referenced> references,
+                           bool takes_outlines) {
     FileSet files{.pool = std::make_unique<pb::DescriptorPool>()};
-    files.root = TRY(Loader(*files.pool, references).load(std::string(kRootName), text));
+    Loader loader(files, references, takes_outlines);
+    files.root = TRY(loader.load(std::string(kRootName), text));
+    TRY(loader.restore_renamed_fields());
     return files;
 }
 

@@ -12,13 +12,14 @@
 #include <vector>
 
 #include "registry/protobuf/budget.h"
-#include "registry/protobuf/library.h"
+#include "registry/protobuf/declarations.h"
 #include "registry/protobuf/options.h"
 
 namespace millrace::registry::protobuf {
 namespace {
 
 using Field = pb::FieldDescriptor;
+using File = pb::FileDescriptor;
 using Fields = std::vector<const Field*>;
 using Range = std::pair<int, int>;  // both ends belong to it
 
@@ -62,17 +63,16 @@ bool has_message_after_map(const pb::Descriptor& message) {
     return false;
 }
 
-// Some compilers put the JSON name of every field into a descriptor, and some only a chosen one.
-bool has_chosen_json_name(const Field& field) {
-    std::string usual;
-    bool starts_word = false;
-    for (const char letter : field.name()) {
-        if (letter != '_') {
-            usual += starts_word ? upper_case({&letter, 1}).front() : letter;
-        }
-        starts_word = letter == '_';
+// The elements of one of a descriptor's lists.
+template <class Owner, class Part>
+std::vector<const Part*> parts_of(const Owner& owner, const Part* (Owner::*part)(int) const,
+                                  int count) {
+    std::vector<const Part*> parts;
+    parts.reserve(static_cast<std::size_t>(count));
+    for (int i = 0; i < count; ++i) {
+        parts.push_back((owner.*part)(i));
     }
-    return field.json_name() != usual;
+    return parts;
 }
 
 std::string default_text(const Field& field) {
@@ -115,22 +115,17 @@ struct Scope {
     std::size_t next_message = 0;
     std::size_t next_extension = 0;
     bool shows_entries = false;  // its maps are printed as repeated messages
+    bool is_key = false;         // its messages follow the fields, whichever field declares them
 
     bool is_declared_by(const Field* field) const {
-        return shows_entries ? is_group(field) : declares_message(field);
+        return !is_key && (shows_entries ? is_group(field) : declares_message(field));
     }
 
-    void leave_to_fields(const Fields& fields) {
-        for (const Field* field : fields) {
-            if (is_declared_by(field)) {
-                messages[static_cast<std::size_t>(field->message_type()->index())] = nullptr;
-            }
-        }
-    }
+    Status leave_to_fields(const Fields& fields);
 };
 
 // In text, a group or a map has its message beside it, and a group is named after that message.
-Status check_expressible(const Fields& fields) {
+Status Scope::leave_to_fields(const Fields& fields) {
     for (const Field* field : fields) {
         if (!declares_message(field)) {
             continue;
@@ -145,6 +140,9 @@ Status check_expressible(const Fields& fields) {
                 fmt::format("{}: a .proto file cannot express a group or map of the type {}",
                             field->full_name(), type.full_name()));
         }
+        if (is_declared_by(field)) {
+            messages[static_cast<std::size_t>(type.index())] = nullptr;
+        }
     }
     return {};
 }
@@ -153,7 +151,8 @@ class Printer {
  public:
     Printer(const pb::FileDescriptor& file, Order order)
         : file_(file),
-          is_sorted_(order == Order::sorted),
+          is_key_(order == Order::key),
+          is_sorted_(order == Order::sorted || is_key_),
           shows_entries_(order == Order::with_entries),
           options_(*file.pool()) {}
 
@@ -165,26 +164,32 @@ class Printer {
         TRY(print_imports());
         wants_gap_ = true;
         TRY(print_options(file_.options(), file_.package()));
-        Scope scope;
-        for (int i = 0; i < file_.message_type_count(); ++i) {
-            scope.messages.push_back(file_.message_type(i));
-        }
-        for (int i = 0; i < file_.extension_count(); ++i) {
-            scope.extensions.push_back(file_.extension(i));
-        }
-        TRY(check_expressible(scope.extensions));
-        scope.leave_to_fields(scope.extensions);
+        Scope scope{.messages = parts_of(file_, &File::message_type, file_.message_type_count()),
+                    .extensions = unordered(file_, &File::extension, file_.extension_count()),
+                    .is_key = is_key_};
+        TRY(scope.leave_to_fields(scope.extensions));
         TRY(print_rest(scope));
-        for (int i = 0; i < file_.enum_type_count(); ++i) {
-            TRY(print_enum(*file_.enum_type(i)));
+        for (const auto* type : unordered(file_, &File::enum_type, file_.enum_type_count())) {
+            TRY(print_enum(*type));
         }
-        for (int i = 0; i < file_.service_count(); ++i) {
-            TRY(print_service(*file_.service(i)));
+        for (const auto* service : unordered(file_, &File::service, file_.service_count())) {
+            TRY(print_service(*service));
         }
         return std::move(text_);
     }
 
  private:
+    // A list whose order means nothing.
+    template <class Owner, class Part>
+    std::vector<const Part*> unordered(const Owner& owner, const Part* (Owner::*part)(int) const,
+                                       int count) const {
+        std::vector<const Part*> parts = parts_of(owner, part, count);
+        if (is_key_) {
+            std::ranges::sort(parts, {}, &Part::name);
+        }
+        return parts;
+    }
+
     Status line(std::string_view text) {
         if (std::exchange(wants_gap_, false)) {
             text_ += '\n';
@@ -225,21 +230,17 @@ class Printer {
     }
 
     Status print_imports() {
-        std::set<const pb::FileDescriptor*> public_files;
-        std::set<const pb::FileDescriptor*> weak_files;
-        for (int i = 0; i < file_.public_dependency_count(); ++i) {
-            public_files.insert(file_.public_dependency(i));
-        }
-        for (int i = 0; i < file_.weak_dependency_count(); ++i) {
-            weak_files.insert(file_.weak_dependency(i));
-        }
+        const auto public_files =
+            parts_of(file_, &File::public_dependency, file_.public_dependency_count());
+        const auto weak_files =
+            parts_of(file_, &File::weak_dependency, file_.weak_dependency_count());
         std::vector<std::string> imports;
         for (int i = 0; i < file_.dependency_count(); ++i) {
             const pb::FileDescriptor* file = file_.dependency(i);
-            const char* weak = weak_files.contains(file) ? "weak " : "";
-            imports.push_back(fmt::format("import {}{};",
-                                          public_files.contains(file) ? "public " : weak,
-                                          string_literal(file->name())));
+            const char* weak = std::ranges::count(weak_files, file) > 0 ? "weak " : "";
+            imports.push_back(fmt::format(
+                "import {}{};", std::ranges::count(public_files, file) > 0 ? "public " : weak,
+                string_literal(file->name())));
         }
         if (is_sorted_) {
             std::ranges::sort(imports);
@@ -285,7 +286,8 @@ class Printer {
 
     Status print_field(const Field& field, Scope& scope) {
         std::vector<std::string> options = TRY(options_of(field.options(), field.full_name()));
-        if (has_chosen_json_name(field)) {
+        // Some compilers put every JSON name into a descriptor, and some only a chosen one.
+        if (field.json_name() != usual_json_name(field.name())) {
             options.insert(options.begin(), "json_name = " + string_literal(field.json_name()));
         }
         if (field.has_default_value()) {
@@ -299,7 +301,8 @@ class Printer {
         const std::string head = fmt::format(
             "{} {} = {}{}", type, is_group(&field) ? field.message_type()->name() : field.name(),
             field.number(), bracketed(options));
-        return is_group(&field) ? print_message(*field.message_type(), head) : line(head + ";");
+        return is_group(&field) && !is_key_ ? print_message(*field.message_type(), head)
+                                            : line(head + ";");
     }
 
     // One field, or all fields of a oneof.
@@ -372,7 +375,7 @@ class Printer {
 
     std::vector<Fields> blocks_of(Fields fields) const {
         // Sorting groups would reorder their messages.
-        if (is_sorted_ && std::ranges::none_of(fields, is_group)) {
+        if (is_key_ || (is_sorted_ && std::ranges::none_of(fields, is_group))) {
             std::ranges::sort(fields, {}, &Field::number);
         }
         std::vector<Fields> blocks;
@@ -404,22 +407,16 @@ class Printer {
 
     Status print_message(const pb::Descriptor& message, const std::string& head) {
         printed_.insert(&message);
-        Scope scope{.shows_entries = shows_entries_ && has_message_after_map(message)};
-        Fields fields;
-        for (int i = 0; i < message.nested_type_count(); ++i) {
-            scope.messages.push_back(message.nested_type(i));
-        }
-        for (int i = 0; i < message.extension_count(); ++i) {
-            scope.extensions.push_back(message.extension(i));
-        }
-        fields.reserve(static_cast<std::size_t>(message.field_count()));
-        for (int i = 0; i < message.field_count(); ++i) {
-            fields.push_back(message.field(i));
-        }
-        TRY(check_expressible(fields));
-        TRY(check_expressible(scope.extensions));
-        scope.leave_to_fields(fields);
-        scope.leave_to_fields(scope.extensions);
+        using Type = pb::Descriptor;
+        Scope scope{.messages = parts_of(message, &Type::nested_type, message.nested_type_count()),
+                    .extensions = unordered(message, &Type::extension, message.extension_count()),
+                    .shows_entries = shows_entries_ && has_message_after_map(message),
+                    .is_key = is_key_};
+        std::erase_if(scope.messages,
+                      [&](const Type* one) { return is_key_ && one->options().map_entry(); });
+        Fields fields = parts_of(message, &Type::field, message.field_count());
+        TRY(scope.leave_to_fields(fields));
+        TRY(scope.leave_to_fields(scope.extensions));
         const int highest = message.options().message_set_wire_format()
                                 ? std::numeric_limits<int>::max() - 1
                                 : Field::kMaxNumber;
@@ -431,8 +428,8 @@ class Printer {
         }
         TRY(print_extension_ranges(message, highest));
         TRY(print_rest(scope));
-        for (int i = 0; i < message.enum_type_count(); ++i) {
-            TRY(print_enum(*message.enum_type(i)));
+        for (const auto* type : unordered(message, &Type::enum_type, message.enum_type_count())) {
+            TRY(print_enum(*type));
         }
         return close();
     }
@@ -441,11 +438,7 @@ class Printer {
         TRY(open("enum " + type.name()));
         TRY(print_options(type.options(), type.full_name()));
         TRY(print_reserved(type, 0, std::numeric_limits<int>::max()));
-        std::vector<const pb::EnumValueDescriptor*> values;
-        values.reserve(static_cast<std::size_t>(type.value_count()));
-        for (int i = 0; i < type.value_count(); ++i) {
-            values.push_back(type.value(i));
-        }
+        auto values = parts_of(type, &pb::EnumDescriptor::value, type.value_count());
         if (is_sorted_) {  // the first value is the default, and the first alias is the name
             std::ranges::sort(values.begin() + 1, values.end(), {}, [](const auto* value) {
                 return std::pair(value->number(), value->index());
@@ -480,6 +473,7 @@ class Printer {
     }
 
     const pb::FileDescriptor& file_;
+    bool is_key_;
     bool is_sorted_;
     bool shows_entries_;
     OptionPrinter options_;

@@ -27,10 +27,18 @@ class ProtobufSchema final : public Schema {
 
     std::string canonical() const override { return canonical_; }
     std::string stored_spelling() const override { return spelling_; }
+    std::string normalized() const override { return print(protobuf::Order::sorted, canonical_); }
+    std::string key() const override { return print(protobuf::Order::key, files_.key); }
+    std::string indexes() const override { return files_.indexes; }
+    const Faults& faults() const override { return files_.faults; }
 
-    // It has the parts of the canonical text in another order, so printing it cannot fail.
-    std::string normalized() const override {
-        return protobuf::print_file(file(), protobuf::Order::sorted).value_or(canonical_);
+    std::string in_format(std::string_view format) const override {
+        if (format != "serialized" || !faults().empty()) {
+            return {};
+        }
+        google::protobuf::FileDescriptorProto proto;
+        file().CopyTo(&proto);
+        return to_base64(proto.SerializeAsString());
     }
 
     Result<std::vector<Incompatibility>> check_reads(const Schema& writer,
@@ -43,35 +51,36 @@ class ProtobufSchema final : public Schema {
     }
 
  private:
+    // It has the parts of the canonical text in another order, so printing it cannot fail.
+    std::string print(protobuf::Order order, const std::string& of_outline) const {
+        return faults().empty() ? print_file(file(), order).value_or(canonical_) : of_outline;
+    }
+
     protobuf::FileSet files_;
     std::string canonical_;
     std::string spelling_;
 };
 
-// A descriptor has the entries of maps as messages, and so has the text that Java makes of one.
-// Such a client counts them in its indexes. Base64 has no braces.
-bool has_entries_as_messages(std::string_view text) {
-    return !text.contains('{') || text.contains("option map_entry");
-}
-
 Result<std::unique_ptr<const Schema>> make_schema(std::string_view text,
                                                   std::span<const Referenced> references) {
     protobuf::FileSet files = TRY(protobuf::load_files(text, references));
     std::string canonical = TRY(protobuf::print_file(*files.root, protobuf::Order::declared));
+    const std::string indexes = files.indexes;
     if (canonical != text) {
         // The canonical text is what gets stored, so it has to be readable and within the limits.
         files = {};
         files = TRY(with_context("in the canonical text of the schema",
                                  protobuf::load_files(canonical, references)));
     }
+    files.indexes = indexes;
     std::string spelling;
-    if (has_entries_as_messages(text)) {
-        spelling =
-            protobuf::print_file(*files.root, protobuf::Order::with_entries).value_or(canonical);
-        // The longer text may exceed a limit.
-        if (spelling == canonical ||
-            (spelling != text && !protobuf::load_files(spelling, references))) {
-            spelling.clear();
+    if (!indexes.empty()) {
+        spelling = TRY(protobuf::print_file(*files.root, protobuf::Order::with_entries));
+        // A text that spells out only some of its entries has to stay as it is.
+        if (spelling != text &&
+            TRY(protobuf::load_files(spelling, references)).indexes != indexes &&
+            text.contains('{')) {
+            spelling = text;
         }
     }
     return std::make_unique<const ProtobufSchema>(std::move(files), std::move(canonical),
@@ -101,20 +110,24 @@ Result<std::unique_ptr<const Schema>> parse_protobuf(std::string_view text,
     return with_library([&] { return make_schema(text, references); });
 }
 
+Result<std::unique_ptr<const Schema>> parse_stored_protobuf(
+    std::string_view text, std::span<const Referenced> references) {
+    auto schema = parse_protobuf(text, references);
+    // An outline is stored as it was given, which base64 cannot be.
+    if (schema || schema.error().code == Errc::too_large || !text.contains(';')) {
+        return schema;
+    }
+    auto files = TRY(with_library([&] { return protobuf::load_files(text, references, true); }));
+    if (files.faults.empty()) {
+        files.faults.insert(schema.error().message);
+    }
+    return std::make_unique<const ProtobufSchema>(std::move(files), std::string(text), "");
+}
+
 Result<std::shared_ptr<const Codec>> make_protobuf_codec(std::string_view text,
                                                          std::span<const Referenced> references) {
     const auto load = [&] { return protobuf::load_files(text, references); };
     return protobuf::codec_of(TRY(with_library(load)));
-}
-
-Result<std::string> serialized_protobuf(const Schema& schema) {
-    const auto* ours = dynamic_cast<const ProtobufSchema*>(&schema);
-    if (ours == nullptr) {
-        return fail(Errc::invalid_argument, "only a Protobuf schema has a serialized form");
-    }
-    google::protobuf::FileDescriptorProto proto;
-    ours->file().CopyTo(&proto);
-    return to_base64(proto.SerializeAsString());
 }
 
 }  // namespace millrace::registry

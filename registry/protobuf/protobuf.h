@@ -14,14 +14,11 @@ namespace millrace::registry {
 
 // The text, and that of each reference, is a .proto file or a FileDescriptorProto in base64. The
 // name of a reference is the path that is imported. Of two with one name, the later one counts.
-Result<std::unique_ptr<const Schema>> parse_protobuf(std::string_view text,
-                                                     std::span<const Referenced> references);
+Parser parse_protobuf;
+// It also takes a text that does not compile, if the types and numbers of its fields are sound.
+Parser parse_stored_protobuf;
 
 Result<std::shared_ptr<const Codec>> make_protobuf_codec(std::string_view text,
                                                          std::span<const Referenced> references);
-
-// The FileDescriptorProto in base64, for format=serialized.
-// Errors: invalid_argument (the schema has another format).
-Result<std::string> serialized_protobuf(const Schema& schema);
 
 }  // namespace millrace::registry

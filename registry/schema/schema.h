@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -34,17 +35,31 @@ struct ComparisonOptions {
     bool is_lenient = false;  // compatibilityPolicy=LENIENT, which only JSON Schema knows
 };
 
+// What is wrong with a schema that can be compared all the same. Other registries accept such
+// schemas. A fault has no line number, so its text is the same in the next version.
+using Faults = std::set<std::string>;
+inline constexpr std::size_t kFaultsMax = 1000;
+
 // It never changes, so several threads may use it at once.
 class Schema {
  public:
     virtual ~Schema() = default;
 
-    // The text that decides whether two schemas are the same.
+    // The text that is stored. Subjects share an id if it is the same.
     virtual std::string canonical() const = 0;
     // The same with normalize=true.
     virtual std::string normalized() const = 0;
     // What is stored in place of the canonical text, or an empty string. It is the same schema.
     virtual std::string stored_spelling() const { return {}; }
+    // Within a subject, schemas are the same if their keys and their indexes are. The key ignores
+    // the orders that do not reach the wire.
+    virtual std::string key() const { return normalized(); }
+    // The Protobuf messages whose index is raised by entries of maps that the given text spells out.
+    virtual std::string indexes() const { return {}; }
+    // The text for the API's parameter `format`. It is empty if this schema has no such form.
+    virtual std::string in_format(std::string_view /*format*/) const { return {}; }
+    // Only the parsers for stored schemas return a schema that has any.
+    virtual const Faults& faults() const = 0;
 
     // Empty if this schema reads all that the writer, which has the same format, can write.
     // Errors: too_large (the comparison would take too much work).

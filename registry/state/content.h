@@ -50,9 +50,9 @@ struct Content {
 // Content as the state holds it. Worker threads may read it while the state changes.
 struct StoredContent : Content {
     Guid guid{};
-    // Hashes of the text as our parsers print it, without and with normalization. They are 0 until
-    // a request has needed them, so that a start parses no schema. Only decisions use them.
-    mutable std::array<std::uint32_t, 2> printed_hashes{};
+    // The hash of its Schema::key. It is 0 until a request has needed it, so that a start parses no
+    // schema. Only decisions use it.
+    mutable std::uint32_t key_hash = 0;
 };
 using ContentPtr = std::shared_ptr<const StoredContent>;
 

@@ -209,11 +209,6 @@ const Version* State::version(std::string_view subject, std::int32_t number) con
     return found != all->end() && found->number == number ? &*found : nullptr;
 }
 
-std::int32_t State::last_ignored(std::string_view subject) const {
-    const std::int32_t* const last = entry_in(x_last_ignored, subject);
-    return last == nullptr ? 0 : *last;
-}
-
 const Identified* State::by_id(std::string_view context, std::int32_t id) const {
     const Ids* const ids = entry_in(x_contexts, context);
     return ids == nullptr ? nullptr : entry_in(*ids, id);
@@ -245,18 +240,6 @@ std::vector<VersionName> State::referrers(const std::string& subject, std::int32
 
 const OrderedJson* State::setting(KeyType type, std::string_view subject) const {
     return entry_in(type == KeyType::config ? x_configs : x_modes, subject);
-}
-
-const OrderedJson* State::inherited(KeyType type, std::string_view subject,
-                                    std::string_view member) const {
-    const std::string context = qualified(context_of(subject), "");
-    for (const std::string_view name : {subject, std::string_view(context), std::string_view()}) {
-        const OrderedJson* const value = setting(type, name);
-        if (value != nullptr && (member.empty() || !json_in(*value, member).empty())) {
-            return value;
-        }
-    }
-    return nullptr;
 }
 
 void State::add_tombstones(const Key& key, std::vector<Record>& records) const {

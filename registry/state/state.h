@@ -57,6 +57,7 @@ class State {
     // A reader that ignores transactions sees an aborted record, so its id counts as used.
     void take_aborted(std::string_view key, std::optional<std::string_view> value);
     void take_epoch(std::int32_t epoch) { x_marks.take_epoch(epoch); }
+    void remember_id(std::string_view context, std::int32_t id) { x_marks.remember(context, id); }
 
     const IdMarks& marks() const { return x_marks; }
     const ByName<Versions>& subjects() const { return x_subjects; }
@@ -67,16 +68,12 @@ class State {
     const Identified* by_id(std::string_view context, std::int32_t id) const;
     const Identified* by_content(std::string_view context, const Content& content) const;
     std::vector<const Identified*> by_guid(const Guid& guid) const;
-    // The highest version of a record that has had no effect, or 0.
-    std::int32_t last_ignored(std::string_view subject) const;
+    // By subject, the highest version of a record that has had no effect.
+    const ByName<std::int32_t>& ignored() const { return x_last_ignored; }
     // The versions that refer to this one directly.
     std::vector<VersionName> referrers(const std::string& subject, std::int32_t number) const;
     // The value of the CONFIG or MODE record of exactly this subject, or null.
     const OrderedJson* setting(KeyType type, std::string_view subject) const;
-    // The same, or else that of the subject's context, or else the global one. With a member, only
-    // a value that has this member counts.
-    const OrderedJson* inherited(KeyType type, std::string_view subject,
-                                 std::string_view member = {}) const;
 
     // Tombstones for the key, in every spelling that the log has.
     void add_tombstones(const Key& key, std::vector<Record>& records) const;

@@ -14,6 +14,9 @@ void check_schemas(const std::vector<std::string_view>& parts) {
     const auto reader = parse_json_schema(parts[0], references);
     if (!reader) {
         CHECK(!reader.error().message.empty() && !reader.error().message.contains('\n'));
+        if (const auto stored = parse_stored_json(parts[0], references)) {
+            CHECK(!(*stored)->faults().empty() && (*stored)->check_reads(**stored, {})->empty());
+        }
         return;
     }
     for (const std::string& text : {(*reader)->canonical(), (*reader)->normalized()}) {

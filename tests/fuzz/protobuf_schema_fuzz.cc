@@ -11,12 +11,15 @@ void check_schema(std::string_view text) {
     const auto schema = parse_protobuf(text, {});
     if (!schema) {
         CHECK(!schema.error().message.empty() && !schema.error().message.contains('\n'));
+        if (const auto outline = parse_stored_protobuf(text, {})) {
+            CHECK(!(*outline)->faults().empty() && (*outline)->check_reads(**outline, {})->empty());
+        }
         return;
     }
     const std::string canonical = (*schema)->canonical();
     const auto again = parse_protobuf(canonical, {});
-    CHECK(again && (*again)->canonical() == canonical);
-    const auto decoded = parse_protobuf(*serialized_protobuf(**schema), {});
+    CHECK(again && (*again)->canonical() == canonical && (*again)->key() == (*schema)->key());
+    const auto decoded = parse_protobuf((*schema)->in_format("serialized"), {});
     CHECK(decoded ? (*decoded)->canonical() == canonical : decoded.error().code == Errc::too_large);
     const auto sorted = parse_protobuf((*schema)->normalized(), {});
     CHECK(sorted && (*sorted)->normalized() == (*schema)->normalized());

@@ -41,8 +41,9 @@ struct MemoryRegistry {
         if (!call) {
             return call.error();
         }
-        auto rights =
-            operations != nullptr ? registry::Rights(*operations, "_schemas") : registry::Rights();
+        auto rights = operations != nullptr
+                          ? registry::Rights(*operations, "_schemas", state, *call)
+                          : registry::Rights();
         registry::Decision decision = registry::decide({state, *call, rights});
         if (decision.examination) {
             const auto findings = decision.examination->run(

@@ -32,7 +32,7 @@ Result<std::vector<std::string>> answer(std::string_view line) {
         references.push_back({words[i], words[i + 1]});
     }
     const auto schema = TRY(parse_protobuf(words.at(1), references));
-    const std::string serialized = TRY(serialized_protobuf(*schema));
+    const std::string serialized = schema->in_format("serialized");
     return std::vector{schema->canonical(), schema->normalized(), serialized};
 }
 

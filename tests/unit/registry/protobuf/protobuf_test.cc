@@ -68,7 +68,7 @@ message Z {
 message A {
 }
 )");
-    REQUIRE(parsed(serialized_protobuf(*schema).value())->canonical() == schema->canonical());
+    REQUIRE(parsed(schema->in_format("serialized"))->canonical() == schema->canonical());
 }
 
 TEST_CASE("Normalizing Protobuf sorts fields, and keeps the indexes of messages and the default") {
@@ -194,7 +194,7 @@ TEST_CASE("The entry of a map stays a message if it came as one and a nested mes
         const auto text = parsed(
             syntax + "message A { map<string, A> m = 1; message B { map<bool, A> n = 1; } }");
         REQUIRE(text->stored_spelling().empty());
-        const std::string stored = parsed(*serialized_protobuf(*text))->stored_spelling();
+        const std::string stored = parsed(text->in_format("serialized"))->stored_spelling();
         CHECK_THAT(stored, Contains("repeated .A.MEntry m = 1;") && Contains("map<bool, .A> n"));
         REQUIRE(stored.find("message MEntry") < stored.find("message B"));
         REQUIRE(parsed(stored)->stored_spelling() == stored);
