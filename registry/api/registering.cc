@@ -248,7 +248,7 @@ OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
         }
     }
     known = known != nullptr ? known : state.by_content(context, value.content);
-    known = known != nullptr ? known : state.by_content(context, as_given);
+    known = known != nullptr || skips_entries(offer) ? known : state.by_content(context, as_given);
     if (known != nullptr) {
         value.content = static_cast<const Content&>(*known->content);
         return known->id;
