@@ -220,19 +220,6 @@ class DigestClientExchange final : public ClientExchange {
     std::string x_server_proof;
 };
 
-class DigestLogin final : public Login {
- public:
-    explicit DigestLogin(Credentials credentials) : x_own(std::move(credentials)) {}
-
-    std::string_view mechanism() const override { return "DIGEST-MD5"; }
-    void begin(const std::string&, Callback then) override {
-        then(std::make_unique<DigestClientExchange>(x_own));
-    }
-
- private:
-    Credentials x_own;
-};
-
 using Users = std::map<std::string, std::string>;
 
 class DigestServerExchange final : public ServerExchange {
@@ -251,7 +238,6 @@ class DigestServerExchange final : public ServerExchange {
         }
         return fail(Errc::malformed, "a token came after the end of DIGEST-MD5");
     }
-    const Identity* identity() const override { return x_identity ? &*x_identity : nullptr; }
 
  private:
     enum class State { fresh, challenged, over };
@@ -309,33 +295,22 @@ class DigestServerExchange final : public ServerExchange {
     const Users& x_users;
     State x_state = State::fresh;
     std::string x_nonce;
-    std::optional<Identity> x_identity;
-};
-
-class DigestServer final : public ServerMechanism {
- public:
-    DigestServer(DigestService service, Users users)
-        : x_service(std::move(service)), x_users(std::move(users)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime) override {
-        return std::make_unique<DigestServerExchange>(x_service, x_users);
-    }
-
- private:
-    DigestService x_service;
-    Users x_users;
 };
 
 }  // namespace
 
 std::unique_ptr<Login> make_digest_md5_login(DigestService service, std::string user,
                                              std::string password) {
-    return std::make_unique<DigestLogin>(
-        Credentials{std::move(service), std::move(user), std::move(password)});
+    const Credentials own{std::move(service), std::move(user), std::move(password)};
+    return std::make_unique<LocalLogin>(
+        "DIGEST-MD5", [own] { return std::make_unique<DigestClientExchange>(own); });
 }
 
 std::unique_ptr<ServerMechanism> make_digest_md5_server(DigestService service, Users users) {
-    return std::make_unique<DigestServer>(std::move(service), std::move(users));
+    return std::make_unique<ServerMechanism>(
+        [service = std::move(service), users = std::move(users)](WallTime) {
+            return std::make_unique<DigestServerExchange>(service, users);
+        });
 }
 
 }  // namespace millrace::sasl

@@ -240,25 +240,21 @@ class GssapiExchange final : public ServerExchange {
         : x_library(library), x_context(library), x_credential(std::move(credential)) {}
 
     Result<Bytes> step(BytesView response) override {
-        switch (std::exchange(x_state, State::failed)) {
+        switch (std::exchange(x_state, State::over)) {
             case State::accepting:
                 return accept(response);
             case State::established:
                 return offer_layers();
             case State::offered:
                 return finish(response);
-            case State::complete:
-            case State::failed:
+            case State::over:
                 break;
         }
         return fail(Errc::malformed, "a message after the end of the exchange");
     }
-    const Identity* identity() const override {
-        return x_state == State::complete ? &x_identity : nullptr;
-    }
 
  private:
-    enum class State { accepting, established, offered, complete, failed };
+    enum class State { accepting, established, offered, over };
 
     Result<Bytes> accept(BytesView token) {
         Code minor = 0;
@@ -276,7 +272,7 @@ class GssapiExchange final : public ServerExchange {
         if (major != gss::kComplete) {
             return x_library.failure("the client's Kerberos ticket", major, minor);
         }
-        x_identity.name = take_name(x_library, client);
+        x_client = take_name(x_library, client);
         if (answer.empty()) {
             return offer_layers();
         }
@@ -294,29 +290,15 @@ class GssapiExchange final : public ServerExchange {
     // and clients rely on that: kafka-python sends the name of the service there.
     Result<Bytes> finish(BytesView choice) {
         TRY(x_context.check_layers(choice));
-        x_state = State::complete;
+        x_identity.emplace().name = x_client;
         return Bytes{};
     }
 
     const Library& x_library;
     Context x_context;
     Handle x_credential;
-    Identity x_identity;
+    std::string x_client;
     State x_state = State::accepting;
-};
-
-class GssapiServer final : public ServerMechanism {
- public:
-    GssapiServer(const Library& library, Handle credential)
-        : x_library(library), x_credential(std::move(credential)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime) override {
-        return std::make_unique<GssapiExchange>(x_library, x_credential);
-    }
-
- private:
-    const Library& x_library;
-    Handle x_credential;
 };
 
 }  // namespace
@@ -351,7 +333,9 @@ Result<std::unique_ptr<ServerMechanism>> make_gssapi_server(const JaasEntry& ent
     if (const auto keytab = entry.option("keyTab")) {
         source.store["keytab"] = *keytab;
     }
-    return std::make_unique<GssapiServer>(*library, TRY(acquire(*library, source, kToAccept)));
+    const Handle credential = TRY(acquire(*library, source, kToAccept));
+    return std::make_unique<ServerMechanism>(
+        [=](WallTime) { return std::make_unique<GssapiExchange>(*library, credential); });
 }
 
 std::string default_kerberos_realm(std::string_view jvm_flags) {

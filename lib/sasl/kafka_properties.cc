@@ -102,11 +102,7 @@ class Reader {
  private:
     Result<std::vector<JaasEntry>> all_entries(runtime::FileSystem& files) const {
         if (const std::string value = text("sasl.jaas.config"); !value.empty()) {
-            Result<JaasEntry> entry = parse_jaas_entry(value);
-            if (!entry) {
-                return fail(entry.error().code, "sasl.jaas.config: " + entry.error().message);
-            }
-            return std::vector{std::move(*entry)};
+            return std::vector{TRY(with_context("sasl.jaas.config", parse_jaas_entry(value)))};
         }
         TRY(runtime::check_unsealed(files, "the JAAS file"));
         const JaasFile file = TRY(load_jaas_file(files, x_properties.jvm_flags));
@@ -216,26 +212,10 @@ class MappedExchange final : public ServerExchange {
         }
         return answer;
     }
-    const Identity* identity() const override { return x_identity ? &*x_identity : nullptr; }
 
  private:
     std::unique_ptr<ServerExchange> x_kerberos;
     const KerberosRules& x_rules;
-    std::optional<Identity> x_identity;
-};
-
-class MappedServer final : public ServerMechanism {
- public:
-    MappedServer(std::unique_ptr<ServerMechanism> kerberos, KerberosRules rules)
-        : x_kerberos(std::move(kerberos)), x_rules(std::move(rules)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime now) override {
-        return std::make_unique<MappedExchange>(x_kerberos->begin(now), x_rules);
-    }
-
- private:
-    std::unique_ptr<ServerMechanism> x_kerberos;
-    KerberosRules x_rules;
 };
 
 Result<std::unique_ptr<ServerMechanism>> kerberos_server(const Reader& reader,
@@ -245,7 +225,10 @@ Result<std::unique_ptr<ServerMechanism>> kerberos_server(const Reader& reader,
     KerberosRules rules =
         TRY(KerberosRules::parse(reader.text("sasl.kerberos.principal.to.local.rules", "DEFAULT"),
                                  default_kerberos_realm(jvm_flags)));
-    return std::make_unique<MappedServer>(std::move(kerberos), std::move(rules));
+    return std::make_unique<ServerMechanism>(
+        [kerberos = std::move(kerberos), rules = std::move(rules)](WallTime now) {
+            return std::make_unique<MappedExchange>(kerberos->begin(now), rules);
+        });
 }
 
 // Kafka also starts with a section that is written for SCRAM alone.

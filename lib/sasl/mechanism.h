@@ -41,6 +41,20 @@ class Login {
     virtual void begin(const std::string& host, Callback then) = 0;
 };
 
+// A login that asks nobody before an exchange.
+class LocalLogin final : public Login {
+ public:
+    LocalLogin(std::string_view name, std::function<std::unique_ptr<ClientExchange>()> make)
+        : x_name(name), x_make(std::move(make)) {}
+
+    std::string_view mechanism() const override { return x_name; }
+    void begin(const std::string& /*host*/, Callback then) override { then(x_make()); }
+
+ private:
+    std::string x_name;
+    std::function<std::unique_ptr<ClientExchange>()> x_make;
+};
+
 // Who a server has authenticated.
 struct Identity {
     // The user. For GSSAPI it is the whole Kerberos principal; see KerberosRules.
@@ -61,18 +75,20 @@ class ServerExchange {
     // user exists, so it is not for the client.
     virtual Result<Bytes> step(BytesView response) = 0;
     // Null until the client is authenticated. The token of the last step must still be sent.
-    virtual const Identity* identity() const = 0;
+    const Identity* identity() const { return x_identity ? &*x_identity : nullptr; }
     // After an error: what the client may be told. Empty if only that it has failed.
-    virtual std::string public_reason() const { return {}; }
+    std::string public_reason() const { return x_reason; }
+
+ protected:
+    std::optional<Identity> x_identity;
+    std::string x_reason;
 };
 
 // A server's credentials for one mechanism. It must outlive its exchanges.
 class ServerMechanism {
  public:
-    virtual ~ServerMechanism() = default;
-
     // `now` is the time against which the lifetime of the client's credential is checked.
-    virtual std::unique_ptr<ServerExchange> begin(WallTime now) = 0;
+    std::move_only_function<std::unique_ptr<ServerExchange>(WallTime now)> begin;
 };
 
 }  // namespace millrace::sasl

@@ -65,7 +65,7 @@ class BearerExchange final : public ServerExchange {
         const auto token = token_of(message.rest);
         if (!token) {
             x_reason = "Invalid OAUTHBEARER client first message";
-            return fail(Errc::malformed, std::string(x_reason));
+            return fail(Errc::malformed, x_reason);
         }
         Result<Identity> identity = x_validator(*token, x_now);
         if (!identity) {
@@ -74,60 +74,16 @@ class BearerExchange final : public ServerExchange {
         }
         if (!message.authorization_id.empty() && message.authorization_id != identity->name) {
             x_reason = kOtherAuthorizationId;
-            return fail(Errc::invalid_argument, std::string(x_reason));
+            return fail(Errc::invalid_argument, x_reason);
         }
         x_identity = std::move(*identity);
         return Bytes{};
     }
-    const Identity* identity() const override { return x_identity ? &*x_identity : nullptr; }
-    std::string public_reason() const override { return std::string(x_reason); }
 
  private:
     const TokenValidator& x_validator;
     WallTime x_now;
-    std::optional<Identity> x_identity;
     std::optional<Error> x_refusal;  // sent, and not yet acknowledged
-    std::string_view x_reason;
-};
-
-class BearerServer final : public ServerMechanism {
- public:
-    explicit BearerServer(TokenValidator validator) : x_validator(std::move(validator)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime now) override {
-        return std::make_unique<BearerExchange>(x_validator, now);
-    }
-
- private:
-    TokenValidator x_validator;
-};
-
-class UnsecuredLogin final : public Login {
- public:
-    UnsecuredLogin(nlohmann::json claims, std::int32_t lifetime_seconds, Extensions extensions,
-                   std::function<WallTime()> clock)
-        : x_claims(std::move(claims)),
-          x_lifetime_seconds(lifetime_seconds),
-          x_extensions(std::move(extensions)),
-          x_clock(std::move(clock)) {}
-
-    std::string_view mechanism() const override { return "OAUTHBEARER"; }
-    void begin(const std::string&, Callback then) override {
-        const std::int64_t now = x_clock().millis / 1000;
-        x_claims["iat"] = now;
-        x_claims["exp"] = now + x_lifetime_seconds;
-        const std::string claims =
-            x_claims.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-        then(make_bearer_exchange(
-            fmt::format("{}.{}.", to_base64_url(R"({"alg":"none"})"), to_base64_url(claims)),
-            x_extensions));
-    }
-
- private:
-    nlohmann::json x_claims;
-    std::int32_t x_lifetime_seconds;
-    Extensions x_extensions;
-    std::function<WallTime()> x_clock;
 };
 
 Extensions options_after(const JaasEntry& entry, std::string_view prefix) {
@@ -202,7 +158,9 @@ std::unique_ptr<ClientExchange> make_bearer_exchange(std::string_view token,
 }
 
 std::unique_ptr<ServerMechanism> make_bearer_server(TokenValidator validator) {
-    return std::make_unique<BearerServer>(std::move(validator));
+    return std::make_unique<ServerMechanism>([validator = std::move(validator)](WallTime now) {
+        return std::make_unique<BearerExchange>(validator, now);
+    });
 }
 
 Result<Identity> identity_of(const Jwt& token, const std::string& claim, WallTime now,
@@ -252,8 +210,14 @@ Result<std::unique_ptr<Login>> make_unsecured_login(const JaasEntry& entry,
     }
     const std::int32_t lifetime = TRY(number_option(entry, "unsecuredLoginLifetimeSeconds", 3600));
     Extensions extensions = TRY(extensions_of(entry, "unsecuredLoginExtension_"));
-    return std::make_unique<UnsecuredLogin>(std::move(claims), lifetime, std::move(extensions),
-                                            std::move(clock));
+    return std::make_unique<LocalLogin>("OAUTHBEARER", [=, clock = std::move(clock)]() mutable {
+        const std::int64_t now = clock().millis / 1000;
+        claims["iat"] = now;
+        claims["exp"] = now + lifetime;
+        const auto text = claims.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+        return make_bearer_exchange(
+            to_base64_url(R"({"alg":"none"})") + "." + to_base64_url(text) + ".", extensions);
+    });
 }
 
 Result<TokenValidator> make_unsecured_validator(const JaasEntry& entry) {

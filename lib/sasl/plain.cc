@@ -16,32 +16,6 @@ using Passwords = std::map<std::string, std::string>;
 // Returns the reason for the log if the password is not that of the user, or an empty string.
 using PasswordCheck = std::function<std::string(const std::string& user, std::string_view)>;
 
-class PlainClient final : public ClientExchange {
- public:
-    explicit PlainClient(Bytes message) : x_message(std::move(message)) {}
-
-    Result<std::optional<Bytes>> step(BytesView) override {
-        return std::exchange(x_message, std::nullopt);
-    }
-    bool is_complete() const override { return !x_message; }
-
- private:
-    std::optional<Bytes> x_message;
-};
-
-class PlainLogin final : public Login {
- public:
-    explicit PlainLogin(Bytes message) : x_message(std::move(message)) {}
-
-    std::string_view mechanism() const override { return "PLAIN"; }
-    void begin(const std::string&, Callback then) override {
-        then(std::make_unique<PlainClient>(x_message));
-    }
-
- private:
-    Bytes x_message;
-};
-
 class PlainExchange final : public ServerExchange {
  public:
     explicit PlainExchange(const PasswordCheck& check) : x_check(check) {}
@@ -67,8 +41,6 @@ class PlainExchange final : public ServerExchange {
         x_identity.emplace().name = user;
         return Bytes{};
     }
-    const Identity* identity() const override { return x_identity ? &*x_identity : nullptr; }
-    std::string public_reason() const override { return x_reason; }
 
  private:
     std::unexpected<Error> refuse(std::string reason) {
@@ -77,31 +49,23 @@ class PlainExchange final : public ServerExchange {
     }
 
     const PasswordCheck& x_check;
-    std::optional<Identity> x_identity;
-    std::string x_reason;
 };
 
-class PlainServer final : public ServerMechanism {
- public:
-    explicit PlainServer(PasswordCheck check) : x_check(std::move(check)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime) override {
-        return std::make_unique<PlainExchange>(x_check);
-    }
-
- private:
-    PasswordCheck x_check;
-};
+std::unique_ptr<ServerMechanism> server_with(PasswordCheck check) {
+    return std::make_unique<ServerMechanism>(
+        [check = std::move(check)](WallTime) { return std::make_unique<PlainExchange>(check); });
+}
 
 }  // namespace
 
 std::unique_ptr<Login> make_plain_login(std::string_view user, std::string_view password) {
-    return std::make_unique<PlainLogin>(
-        to_bytes(fmt::format("{0}{1}{0}{2}", '\0', user, password)));
+    const Bytes message = to_bytes(fmt::format("{0}{1}{0}{2}", '\0', user, password));
+    return std::make_unique<LocalLogin>(
+        "PLAIN", [message] { return std::make_unique<SingleToken>(message); });
 }
 
 std::unique_ptr<ServerMechanism> make_plain_server(Passwords passwords) {
-    return std::make_unique<PlainServer>(
+    return server_with(
         [passwords = std::move(passwords)](const std::string& user, std::string_view password) {
             const auto known = passwords.find(user);
             const bool is_known = known != passwords.end();
@@ -115,8 +79,8 @@ std::unique_ptr<ServerMechanism> make_plain_server(Passwords passwords) {
 
 // The check of a decoy takes as long as that of a real credential.
 std::unique_ptr<ServerMechanism> make_plain_server(const ScramKind& kind, ScramAccounts accounts) {
-    return std::make_unique<PlainServer>([hash = kind.hash, accounts = std::move(accounts)](
-                                             const std::string& user, std::string_view password) {
+    return server_with([hash = kind.hash, accounts = std::move(accounts)](
+                           const std::string& user, std::string_view password) {
         const ScramAccount account = accounts(user, false).value_or(ScramAccount{.is_decoy = true});
         const ScramCredential& stored = account.credential;
         const int iterations = std::max(stored.iterations, kScramIterationsMin);

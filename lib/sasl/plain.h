@@ -4,11 +4,25 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "lib/sasl/mechanism.h"
 #include "lib/sasl/scram.h"
 
 namespace millrace::sasl {
+
+class SingleToken final : public ClientExchange {
+ public:
+    explicit SingleToken(Bytes message) : x_message(std::move(message)) {}
+
+    Result<std::optional<Bytes>> step(BytesView) override {
+        return std::exchange(x_message, std::nullopt);
+    }
+    bool is_complete() const override { return !x_message; }
+
+ private:
+    std::optional<Bytes> x_message;
+};
 
 std::unique_ptr<Login> make_plain_login(std::string_view user, std::string_view password);
 

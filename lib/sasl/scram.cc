@@ -107,29 +107,13 @@ class ScramClient final : public ClientExchange {
     State x_state = State::start;
 };
 
-class ScramLogin final : public Login {
- public:
-    ScramLogin(const ScramKind& kind, ScramUser user, NonceSource nonces)
-        : x_kind(kind), x_user(std::move(user)), x_nonces(std::move(nonces)) {}
-
-    std::string_view mechanism() const override { return x_kind.name; }
-    void begin(const std::string&, Callback then) override {
-        then(std::make_unique<ScramClient>(x_kind.hash, x_user, x_nonces()));
-    }
-
- private:
-    ScramKind x_kind;
-    ScramUser x_user;
-    NonceSource x_nonces;
-};
-
 class ScramExchange final : public ServerExchange {
  public:
     ScramExchange(Hash hash, const ScramAccounts& accounts, std::string nonce, WallTime now)
         : x_hash(hash), x_accounts(accounts), x_nonce(std::move(nonce)), x_now(now) {}
 
     Result<Bytes> step(BytesView response) override {
-        const State state = std::exchange(x_state, State::failed);
+        const State state = std::exchange(x_state, State::over);
         if (response.size() > kMessageBytesMax) {
             return fail(Errc::too_large, fmt::format("a message of {} bytes", response.size()));
         }
@@ -141,13 +125,9 @@ class ScramExchange final : public ServerExchange {
         }
         return fail(Errc::malformed, "a message after the end of the exchange");
     }
-    const Identity* identity() const override {
-        return x_state == State::complete ? &x_account.identity : nullptr;
-    }
-    std::string public_reason() const override { return std::string(x_reason); }
 
  private:
-    enum class State { start, challenged, complete, failed };
+    enum class State { start, challenged, over };
 
     Result<Bytes> challenge(std::string_view message) {
         const Gs2Message first = parse_gs2(message).value_or(Gs2Message{});
@@ -158,7 +138,7 @@ class ScramExchange final : public ServerExchange {
         }
         if (!first.authorization_id.empty() && first.authorization_id != *name) {
             x_reason = kOtherAuthorizationId;
-            return fail(Errc::invalid_argument, std::string(x_reason));
+            return fail(Errc::invalid_argument, x_reason);
         }
         const bool is_token =
             java::equals_ignoring_case(attribute(first.rest, "tokenauth").value_or(""), "true");
@@ -206,7 +186,7 @@ class ScramExchange final : public ServerExchange {
         if (x_account.identity.expiry && *x_account.identity.expiry < x_now) {
             return fail(Errc::invalid_argument, fmt::format("{} has expired", x_who));
         }
-        x_state = State::complete;
+        x_identity = x_account.identity;
         return to_bytes("v=" + to_base64(hmac(x_hash, keys.server_key, x_transcript)));
     }
 
@@ -218,22 +198,6 @@ class ScramExchange final : public ServerExchange {
     std::string x_who;  // for messages
     ScramAccount x_account;
     std::string x_transcript;  // AuthMessage of the RFC, as far as it has come
-    std::string_view x_reason;
-};
-
-class ScramServer final : public ServerMechanism {
- public:
-    ScramServer(Hash hash, ScramAccounts accounts, NonceSource nonces)
-        : x_hash(hash), x_accounts(std::move(accounts)), x_nonces(std::move(nonces)) {}
-
-    std::unique_ptr<ServerExchange> begin(WallTime now) override {
-        return std::make_unique<ScramExchange>(x_hash, x_accounts, x_nonces(), now);
-    }
-
- private:
-    Hash x_hash;
-    ScramAccounts x_accounts;
-    NonceSource x_nonces;
 };
 
 }  // namespace
@@ -293,12 +257,18 @@ ScramAccount make_decoy_account(const ScramKind& kind, std::string_view secret,
 }
 
 std::unique_ptr<Login> make_scram_login(const ScramKind& kind, ScramUser user, NonceSource nonces) {
-    return std::make_unique<ScramLogin>(kind, std::move(user), std::move(nonces));
+    return std::make_unique<LocalLogin>(
+        kind.name, [kind, user = std::move(user), nonces = std::move(nonces)] {
+            return std::make_unique<ScramClient>(kind.hash, user, nonces());
+        });
 }
 
 std::unique_ptr<ServerMechanism> make_scram_server(const ScramKind& kind, ScramAccounts accounts,
                                                    NonceSource nonces) {
-    return std::make_unique<ScramServer>(kind.hash, std::move(accounts), std::move(nonces));
+    return std::make_unique<ServerMechanism>(
+        [kind, accounts = std::move(accounts), nonces = std::move(nonces)](WallTime now) {
+            return std::make_unique<ScramExchange>(kind.hash, accounts, nonces(), now);
+        });
 }
 
 }  // namespace millrace::sasl
