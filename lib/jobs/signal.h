@@ -15,6 +15,17 @@ namespace millrace::jobs {
 Future<> next_turn(runtime::Loop& loop);
 Future<> after(runtime::Loop& loop, Duration pause);
 
+// Runs work with submit, which is given two tasks as DiskPool takes them. The work must own all
+// that it uses, because its job may be destroyed meanwhile.
+template <class T, class Submit, class Work>
+Future<T> off_the_loop(Submit submit, Work work) {
+    return Future<T>([&](const auto& done) {
+        const auto result = std::make_shared<std::optional<Result<T>>>();
+        submit([result, work = std::move(work)]() mutable { *result = work(); },
+               [result, done] { done(**std::move(result)); });
+    });
+}
+
 class Signal {
  public:
     explicit Signal(runtime::Loop& loop) : x_loop(loop) {}

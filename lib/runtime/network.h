@@ -1,6 +1,7 @@
 // Byte streams over TCP. All calls and callbacks happen on the one loop that owns them.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -48,6 +49,9 @@ struct StreamLimits {
         4 << 20;  // above, write_queue_full() is true and the owner should pause_reading
     std::size_t output_bytes_max =
         64 << 20;  // above, the stream closes with too_large (a peer that does not read)
+    // Streams of frames that have the same counter share input_bytes_max. A frame counts in full
+    // from its start, so one that has been admitted can always be completed.
+    std::shared_ptr<std::atomic<std::size_t>> shared_input = nullptr;
 };
 
 // What a FrameInspector has found out about one frame.

@@ -330,9 +330,8 @@ void TlsStream::deliver() {
 void TlsStream::consume(std::size_t count) {
     CHECK(count <= x_input.size(), "a handler consumed more than it was shown");
     x_input.consume(count);
-    if (x_input.size() > x_limits.input_bytes_max) {
-        drain(fail(Errc::too_large, fmt::format("{} unconsumed bytes; at most {} are held",
-                                                x_input.size(), x_limits.input_bytes_max)));
+    if (Status fits = x_input.check(x_limits); !fits) {
+        drain(std::move(fits));
     } else if (x_input_ended && is_reading()) {
         x_end_told = true;
         if (auto* handler = dynamic_cast<runtime::HalfCloseHandler*>(x_handler)) {

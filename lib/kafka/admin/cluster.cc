@@ -77,6 +77,14 @@ Call<> require_feature(Feature feature) {
     });
 }
 
+Call<int> metadata_version() {
+    return make_call<int>(AnyBroker{}, greeting(), [](const auto& got) {
+        const auto* found = find_by(got.finalized_features, "metadata.version",
+                                    &ApiVersionsResponse::FinalizedFeature::name);
+        return found == nullptr ? 0 : found->max_version_level;
+    });
+}
+
 Call<Each<std::string>> update_features(std::vector<FeatureUpdate> updates, std::int32_t timeout_ms,
                                         bool is_dry_run) {
     auto names = to_vector<std::string>(updates, &FeatureUpdate::feature);

@@ -36,6 +36,8 @@ Call<ApiVersionsResponse> api_versions(Target broker);
 // For links and backups: a broker without them would close the connection at a request about them.
 // Errors: unsupported if the controller does not know the feature.
 Call<> require_feature(Feature feature);
+// The finalized level of metadata.version, or 0 without KRaft.
+Call<int> metadata_version();
 
 using FeatureUpdate = UpdateFeaturesRequest::FeatureUpdate;
 Call<Each<std::string>> update_features(std::vector<FeatureUpdate> updates, std::int32_t timeout_ms,

@@ -24,19 +24,6 @@ constexpr std::int16_t kApiVersionsFirst = 3;
 constexpr int kSessionPercentUsed = 85;
 constexpr std::int64_t kSessionLifetimeMaxMs = 365LL * 24 * 3600 * 1000;
 
-template <class Request>
-RawRequest make_own(Request request, VersionRange versions,
-                    std::move_only_function<void(Result<RawAnswer>)> then) {
-    RawRequest raw;
-    raw.key = static_cast<ApiKey>(Request::kApiKey);
-    raw.versions = versions;
-    raw.encode = [request = std::move(request)](wire::Writer& writer, std::int16_t version) {
-        request.encode(writer, version);
-    };
-    raw.then = std::move(then);
-    return raw;
-}
-
 }  // namespace
 
 // The stream and its handler in one. When the client is done with it, it is cut off and destroyed
@@ -88,10 +75,8 @@ void Client::send_raw(RawRequest request) {
                                             x_endpoint.to_string())});
         return;
     }
-    Pending pending;
-    pending.request = std::move(request);
-    pending.deadline = x_loop.now() + x_options.request_timeout;
-    x_queued.push_back(std::move(pending));
+    x_queued.push_back(
+        {.request = std::move(request), .deadline = x_loop.now() + x_options.request_timeout});
     watch_deadlines();
     if (x_state == State::idle) {
         connect();
@@ -139,9 +124,9 @@ void Client::connect() {
         x_connection->stream =
             x_options.fetches_for_replica ? move_to_thread(std::move(*stream)) : std::move(*stream);
         x_connection->stream->set_handler(x_connection.get());
-        runtime::StreamLimits limits;
-        limits.input_bytes_max = x_options.response_bytes_max + kFrameLengthSize;
-        x_connection->stream->set_limits(limits);
+        x_connection->stream->set_limits(
+            {.input_bytes_max = x_options.response_bytes_max + kFrameLengthSize,
+             .shared_input = x_options.shared_input});
         if (x_options.fetches_for_replica) {
             x_connection->stream->expect_frames(x_options.response_bytes_max);
         }
@@ -177,6 +162,17 @@ ReceivedRecords Client::received(BytesView records) const {
     return {origin.buffer, checksums != nullptr ? checksums->checked_bytes(records) : 0};
 }
 
+// Requests of the greeting overtake the queue, and the connection ends if one fails.
+void Client::send_own(auto request, VersionRange versions, auto take) {
+    const auto then = [this, take, life = std::weak_ptr(x_life)](const auto& response) {
+        if (!life.expired()) {
+            response ? take(*response) : lose(response.error());
+        }
+    };
+    transmit({.request = make_raw(std::move(request), versions, then),
+              .deadline = x_loop.now() + x_options.request_timeout});
+}
+
 void Client::greet() {
     x_state = State::greeting;
     x_offered.clear();
@@ -191,11 +187,13 @@ void Client::negotiate(std::int16_t version) {
     ApiVersionsRequest request;
     request.client_software_name = "millrace";
     request.client_software_version = x_options.software_version;
-    send_own(make_own(std::move(request), {version, version}, [this](Result<RawAnswer> answer) {
+    RawRequest raw = make_raw(std::move(request), {version, version}, nullptr);
+    raw.then = [this](Result<RawAnswer> answer) {
         if (answer) {
             take_versions(*answer);
         }
-    }));
+    };
+    transmit({.request = std::move(raw), .deadline = x_loop.now() + x_options.request_timeout});
 }
 
 void Client::take_versions(RawAnswer answer) {
@@ -249,35 +247,42 @@ void Client::authenticate() {
 void Client::shake_hands() {
     SaslHandshakeRequest request;
     request.mechanism = x_options.login->mechanism();
-    const auto take_mechanism = [this](Result<RawAnswer> answer) {
-        if (!answer) {
-            lose(answer.error());  // the broker may be there and know no SASL
-            return;
-        }
-        const auto response = SaslHandshakeResponse::decode(answer->body, answer->version);
-        if (!response) {
-            lose(response.error());
-        } else if (error_from_wire(response->error_code) == ErrorCode::illegal_sasl_state) {
+    send_own(request, {kSaslHandshake, kSaslHandshake}, [this](const auto& response) {
+        if (error_from_wire(response.error_code) == ErrorCode::illegal_sasl_state) {
             lose({Errc::invalid_argument,
                   fmt::format("{} does not use SASL: correct security.protocol",
                               x_endpoint.to_string())});
-        } else if (response->error_code != 0) {
-            lose(
-                {Errc::invalid_argument,
-                 fmt::format("{} does not offer SASL mechanism {}, but {}", x_endpoint.to_string(),
-                             x_options.login->mechanism(), fmt::join(response->mechanisms, ", "))});
+        } else if (response.error_code != 0) {
+            lose({Errc::invalid_argument,
+                  fmt::format("{} does not offer SASL mechanism {}, but {}", x_endpoint.to_string(),
+                              x_options.login->mechanism(), fmt::join(response.mechanisms, ", "))});
         } else {
-            send_token({});
+            make_token({});
         }
-    };
-    send_own(make_own(std::move(request), {kSaslHandshake, kSaslHandshake}, take_mechanism));
+    });
 }
 
-void Client::send_token(BytesView challenge) {
-    Result<std::optional<Bytes>> token = std::nullopt;
-    if (!x_sasl->is_complete()) {
-        token = x_sasl->step(challenge);
+// A step whose connection has ended is skipped, so that such steps do not pile up.
+void Client::make_token(Bytes challenge) {
+    if (x_sasl->is_complete() || !x_options.run_login_step) {
+        send_token(x_sasl->is_complete() ? std::nullopt : x_sasl->step(challenge));
+        return;
     }
+    const auto token = std::make_shared<Result<std::optional<Bytes>>>();
+    x_options.run_login_step(
+        [token, wanted = std::weak_ptr(x_sasl), challenge = std::move(challenge)] {
+            if (const auto exchange = wanted.lock()) {
+                *token = exchange->step(challenge);
+            }
+        },
+        [this, token, life = std::weak_ptr(x_life)] {
+            if (!life.expired()) {
+                send_token(std::move(*token));
+            }
+        });
+}
+
+void Client::send_token(Result<std::optional<Bytes>> token) {
     if (!token) {
         lose(token.error());
         return;
@@ -290,39 +295,22 @@ void Client::send_token(BytesView challenge) {
     request.auth_bytes = std::move(*token).value_or(Bytes{});
     const std::int16_t greatest =
         x_options.negotiate ? SaslAuthenticateRequest::kMaxVersion : kSaslAuthenticateBlind;
-    send_own(make_own(std::move(request), {0, greatest}, [this](Result<RawAnswer> answer) {
-        if (answer) {
-            take_challenge(*answer);
-        }
-    }));
+    send_own(std::move(request), {0, greatest}, std::bind_front(&Client::take_challenge, this));
 }
 
-void Client::take_challenge(RawAnswer answer) {
-    const auto response = SaslAuthenticateResponse::decode(answer.body, answer.version);
-    if (!response) {
-        lose(response.error());
-        return;
-    }
-    if (const ErrorCode code = error_from_wire(response->error_code); code != ErrorCode::none) {
+void Client::take_challenge(const SaslAuthenticateResponse& response) {
+    if (const ErrorCode code = error_from_wire(response.error_code); code != ErrorCode::none) {
         lose({Errc::invalid_argument,
               fmt::format("{}: {}", name_of(code),
-                          response->error_message.value_or(std::string(message_of(code))))});
+                          response.error_message.value_or(std::string(message_of(code))))});
         return;
     }
-    if (response->session_lifetime_ms > 0) {
+    if (response.session_lifetime_ms > 0) {
         const std::chrono::milliseconds lifetime(
-            std::min(response->session_lifetime_ms, kSessionLifetimeMaxMs));
+            std::min(response.session_lifetime_ms, kSessionLifetimeMaxMs));
         x_next_login = x_loop.now() + lifetime * kSessionPercentUsed / 100;
     }
-    send_token(response->auth_bytes);
-}
-
-// Requests of the greeting overtake the queue.
-void Client::send_own(RawRequest request) {
-    Pending pending;
-    pending.request = std::move(request);
-    pending.deadline = x_loop.now() + x_options.request_timeout;
-    transmit(std::move(pending));
+    make_token(response.auth_bytes);
 }
 
 void Client::check_cluster() {
@@ -333,23 +321,16 @@ void Client::check_cluster() {
     constexpr VersionRange kWithClusterId{2, kDefaultMaxVersion<MetadataRequest>};
     MetadataRequest request;
     request.topics.emplace();
-    send_own(make_own(std::move(request), kWithClusterId, [this](Result<RawAnswer> answer) {
-        if (!answer && x_state == State::idle) {
-            return;
-        }
-        const auto response =
-            answer ? MetadataResponse::decode(answer->body, answer->version) : fail(answer.error());
-        if (!response) {
-            lose(response.error());
-        } else if (response->cluster_id != x_options.cluster_id) {
-            lose({Errc::conflict, fmt::format("{} belongs to the cluster {:.64}, and not to {}",
-                                              x_endpoint.to_string(),
-                                              response->cluster_id.value_or("without an id"),
-                                              x_options.cluster_id)});
+    send_own(std::move(request), kWithClusterId, [this](const auto& response) {
+        if (response.cluster_id != x_options.cluster_id) {
+            lose({Errc::conflict,
+                  fmt::format("{} belongs to the cluster {:.64}, and not to {}",
+                              x_endpoint.to_string(), response.cluster_id.value_or("without an id"),
+                              x_options.cluster_id)});
         } else {
             become_ready();
         }
-    }));
+    });
 }
 
 void Client::become_ready() {

@@ -57,6 +57,10 @@ struct ClientOptions {
     bool fetches_for_replica = false;
     // If it is set, every new connection asks for the broker's cluster id before any other request.
     std::string cluster_id;
+    // Clients that have the same counter share response_bytes_max.
+    std::shared_ptr<std::atomic<std::size_t>> shared_input;
+    // If it is set, it runs each step of a login on another thread, and `then` on the loop.
+    std::function<void(runtime::Task step, runtime::Task then)> run_login_step;
 };
 
 // What a client knows of the records in the Fetch response that it is delivering.
@@ -97,7 +101,9 @@ class Client {
     using Callback = std::move_only_function<void(Result<ResponseOf<Request>>)>;
 
     template <class Request>
-    void send(Request request, VersionRange versions, Callback<Request> then);
+    void send(Request request, VersionRange versions, Callback<Request> then) {
+        send_raw(make_raw(std::move(request), versions, std::move(then)));
+    }
     template <class Request>
     void send(Request request, std::int16_t version, Callback<Request> then) {
         send(std::move(request), VersionRange{version, version}, std::move(then));
@@ -137,6 +143,8 @@ class Client {
         Instant deadline;
     };
 
+    template <class Request>
+    static RawRequest make_raw(Request request, VersionRange versions, Callback<Request> then);
     void connect();
     std::unique_ptr<runtime::Stream> move_to_thread(std::unique_ptr<runtime::Stream> socket);
     void greet();
@@ -144,9 +152,10 @@ class Client {
     void take_versions(RawAnswer answer);
     void authenticate();
     void shake_hands();
-    void send_token(BytesView challenge);
-    void take_challenge(RawAnswer answer);
-    void send_own(RawRequest request);
+    void make_token(Bytes challenge);
+    void send_token(Result<std::optional<Bytes>> token);
+    void take_challenge(const SaslAuthenticateResponse& response);
+    void send_own(auto request, VersionRange versions, auto take);
     void check_cluster();
     void become_ready();
     void pump();
@@ -167,7 +176,7 @@ class Client {
     ClientOptions x_options;
     State x_state = State::idle;
     std::unique_ptr<Connection> x_connection;
-    std::unique_ptr<sasl::ClientExchange> x_sasl;
+    std::shared_ptr<sasl::ClientExchange> x_sasl;
     bool x_is_logging_in = false;
     std::optional<Instant> x_next_login;
     std::map<ApiKey, VersionRange> x_offered;
@@ -182,7 +191,7 @@ class Client {
 };
 
 template <class Request>
-void Client::send(Request request, VersionRange versions, Callback<Request> then) {
+RawRequest Client::make_raw(Request request, VersionRange versions, Callback<Request> then) {
     RawRequest raw;
     raw.key = static_cast<ApiKey>(Request::kApiKey);
     raw.versions = versions;
@@ -196,7 +205,7 @@ void Client::send(Request request, VersionRange versions, Callback<Request> then
         }
         then(ResponseOf<Request>::decode(answer->body, answer->version));
     };
-    send_raw(std::move(raw));
+    return raw;
 }
 
 }  // namespace millrace::kafka

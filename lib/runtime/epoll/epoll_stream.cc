@@ -230,9 +230,8 @@ bool EpollStream::show(BytesView bytes) {
     if (x_phase != Phase::open) {
         return false;
     }
-    if (x_rest.size() > x_limits.input_bytes_max) {
-        finish(fail(Errc::too_large, fmt::format("{} unconsumed bytes; at most {} are held",
-                                                 x_rest.size(), x_limits.input_bytes_max)));
+    if (Status fits = x_rest.check(x_limits); !fits) {
+        finish(std::move(fits));
         return false;
     }
     return true;

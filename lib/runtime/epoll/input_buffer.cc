@@ -1,5 +1,7 @@
 #include "lib/runtime/epoll/input_buffer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <atomic>
 #include <cstring>
@@ -37,6 +39,31 @@ std::size_t frame_size(BytesView bytes) {
         length = length << 8 | std::to_integer<std::size_t>(byte);
     }
     return kLengthBytes + length;
+}
+
+InputBuffer::~InputBuffer() {
+    end_reservation();
+    if (x_admitted > 0) {
+        *x_shared_input -= x_admitted;
+    }
+}
+
+Status InputBuffer::admit(const StreamLimits& limits) {
+    if (size() > limits.input_bytes_max) {
+        return fail(Errc::too_large, fmt::format("{} unconsumed bytes; at most {} are held", size(),
+                                                 limits.input_bytes_max));
+    }
+    x_shared_input = limits.shared_input;
+    const std::size_t before = std::exchange(x_admitted, std::max(size(), frame_size(view())));
+    const std::size_t all = *x_shared_input += x_admitted - before;
+    if (x_admitted <= before || all <= limits.input_bytes_max) {
+        return {};
+    }
+    *x_shared_input -= std::exchange(x_admitted, 0);
+    return fail(Errc::too_large,
+                fmt::format("{} bytes are arriving at once, but the limit is {}; use fewer "
+                            "connections",
+                            all, limits.input_bytes_max));
 }
 
 std::span<std::byte> InputBuffer::room() {

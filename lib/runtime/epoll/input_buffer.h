@@ -7,6 +7,7 @@
 #include <span>
 
 #include "lib/base/shared_bytes.h"
+#include "lib/runtime/network.h"
 
 namespace millrace::runtime {
 
@@ -24,7 +25,7 @@ class InputBuffer {
     static constexpr std::size_t kReservedBytesMax = std::size_t{32} << 20;
 
     InputBuffer() = default;
-    ~InputBuffer() { end_reservation(); }
+    ~InputBuffer();
     InputBuffer(const InputBuffer&) = delete;
     InputBuffer& operator=(const InputBuffer&) = delete;
 
@@ -45,6 +46,10 @@ class InputBuffer {
     // New memory is made for at least `expected` bytes, which are likely to be held before long.
     void append(BytesView bytes, std::size_t expected = 0);
     void consume(std::size_t count);
+    // Errors: too_large.
+    Status check(const StreamLimits& limits) {
+        return size() <= limits.input_bytes_max && !limits.shared_input ? Status() : admit(limits);
+    }
 
     // From now on, append and consume move the start of a large frame into a pooled buffer that
     // holds the whole frame and `slack` more bytes. Frames above size_max get no such buffer.
@@ -59,6 +64,7 @@ class InputBuffer {
     SharedBytes shared() const { return x_frame.data() ? x_frame.share(0, x_end) : SharedBytes(); }
 
  private:
+    Status admit(const StreamLimits& limits);
     void make_room(std::size_t count, std::size_t expected);
     void move_to_front();
     // Replaces the content with these bytes, if they begin a frame that gets a pooled buffer.
@@ -76,6 +82,8 @@ class InputBuffer {
     std::size_t x_frame_size_max = 0;
     std::size_t x_slack = 0;
     std::size_t x_reserved = 0;  // this buffer's part of kReservedBytesMax
+    std::shared_ptr<std::atomic<std::size_t>> x_shared_input;
+    std::size_t x_admitted = 0;  // its part of that counter
 };
 
 }  // namespace millrace::runtime
