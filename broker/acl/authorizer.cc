@@ -49,11 +49,24 @@ AclOperations with_implied(AclOperations allowed) {
 struct Grant {
     Verdict everywhere;
     boost::container::flat_map<std::string, Verdict, std::less<>> by_host;
+    std::vector<std::pair<IpRange, Verdict>> by_range;
 
+    Verdict& of(const std::string& host) {
+        if (const auto range = host_range(host)) {
+            return by_range.emplace_back(*range, Verdict()).second;
+        }
+        return host == kafka::kAclWildcard ? everywhere : by_host[host];
+    }
     Verdict from(std::string_view host) const {
         Verdict verdict = everywhere;
         if (const auto found = by_host.find(host); found != by_host.end()) {
             verdict.add(found->second);
+        }
+        if (!by_range.empty()) {
+            const auto address = parse_ip_address(host.substr(0, host.find('%')));
+            for (const auto& [range, said] : by_range) {
+                verdict.add(address && range.contains(*address) ? said : Verdict());
+            }
         }
         return verdict;
     }
@@ -162,6 +175,12 @@ struct ByKey {
 
 }  // namespace
 
+// Kafka takes no IPv4 range that is written as IPv6.
+std::optional<IpRange> host_range(std::string_view host) {
+    const auto range = host.contains('/') ? IpRange::parse(host) : std::nullopt;
+    return range && host.contains(':') == (range->address.size() > 4) ? range : std::nullopt;
+}
+
 class Authorizer::Index {
  public:
     explicit Index(const Options& options) : x_tracks_cover(options.allow_without_acl) {
@@ -179,8 +198,7 @@ class Authorizer::Index {
             if (const auto principal = kafka::parse_principal(entry.principal)) {
                 Grant& grant =
                     link(is_everybody(*principal) ? x_everybody : obtain(*principal), pattern);
-                (entry.host == kafka::kAclWildcard ? grant.everywhere : grant.by_host[entry.host])
-                    .add(verdict_of(entry));
+                grant.of(entry.host).add(verdict_of(entry));
             }
         }
     }

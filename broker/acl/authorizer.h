@@ -7,12 +7,16 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/ip_address.h"
 #include "lib/kafka/acl.h"
 
 namespace millrace::broker::acl {
 
 // The ACLs of one resource pattern.
 using Entries = std::set<kafka::AclEntry>;
+
+// The host of an ACL, if it is a range as in Kafka 4.4 (KIP-1276).
+std::optional<IpRange> host_range(std::string_view host);
 
 // Who asks.
 struct Client {

@@ -112,6 +112,9 @@ Status check_binding(const kafka::AclBinding& binding) {
         return fail(Errc::invalid_argument,
                     "A principal has the form type:name, for example User:alice");
     }
+    if (entry.host.contains('/') && !host_range(entry.host)) {
+        return fail(Errc::invalid_argument, "Invalid CIDR notation: write 10.0.0.0/8 or fd00::/8");
+    }
     return {};
 }
 

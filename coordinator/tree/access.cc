@@ -12,29 +12,6 @@ namespace millrace::coordinator::tree {
 
 namespace {
 
-struct IpPattern {
-    IpAddress address;
-    std::size_t bits = 0;
-};
-
-std::optional<IpPattern> parse_pattern(std::string_view text) {
-    const std::size_t slash = text.find('/');
-    auto address = parse_ip_address(text.substr(0, slash));
-    if (!address) {
-        return std::nullopt;
-    }
-    IpPattern pattern{.address = std::move(*address)};
-    pattern.bits = pattern.address.size() * 8;
-    if (slash != std::string_view::npos) {
-        const auto bits = parse_integer<unsigned>(text.substr(slash + 1));
-        if (!bits || *bits > pattern.bits) {
-            return std::nullopt;
-        }
-        pattern.bits = *bits;
-    }
-    return pattern;
-}
-
 bool is_world(const AclEntry& entry) {
     return entry.scheme == "world" && entry.id == "anyone";
 }
@@ -71,7 +48,7 @@ bool valid_id(std::string_view scheme, std::string_view id) {
     if (scheme == "x509") {
         return is_distinguished_name(id);
     }
-    return scheme == "ip" && parse_pattern(id).has_value();
+    return scheme == "ip" && IpRange::parse(id).has_value();
 }
 
 bool matches(const AccessRules& rules, const AclEntry& entry, const Identity& identity) {
@@ -98,17 +75,8 @@ bool AccessRules::offers(std::string_view scheme) const {
 
 bool ip_matches(std::string_view address, std::string_view pattern) {
     const auto parsed = parse_ip_address(address);
-    const auto wanted = parse_pattern(pattern);
-    if (!parsed || !wanted || parsed->size() != wanted->address.size()) {
-        return false;
-    }
-    for (std::size_t bit = 0; bit < wanted->bits; ++bit) {
-        const unsigned mask = 0x80U >> (bit % 8);
-        if ((((*parsed)[bit / 8] ^ wanted->address[bit / 8]) & mask) != 0) {
-            return false;
-        }
-    }
-    return true;
+    const auto wanted = IpRange::parse(pattern);
+    return parsed && wanted && wanted->contains(*parsed);
 }
 
 std::optional<AclList> effective_acl(const AclList& asked, const Identities& who,

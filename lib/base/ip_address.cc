@@ -96,6 +96,23 @@ std::optional<IpAddress> parse_ip_address(std::string_view text) {
     return address;
 }
 
+std::optional<IpRange> IpRange::parse(std::string_view text) {
+    const std::size_t slash = text.find('/');
+    const auto address = parse_ip_address(text.substr(0, slash));
+    const std::size_t all = address ? address->size() * 8 : 0;
+    const auto bits =
+        slash == std::string_view::npos ? all : parse_integer<std::size_t>(text.substr(slash + 1));
+    return address && bits && *bits <= all ? std::optional(IpRange{*address, *bits}) : std::nullopt;
+}
+
+bool IpRange::contains(const IpAddress& other) const {
+    bool is_inside = other.size() == address.size();
+    for (std::size_t bit = 0; is_inside && bit < bits; ++bit) {
+        is_inside = ((other[bit / 8] ^ address[bit / 8]) & (0x80U >> (bit % 8))) == 0;
+    }
+    return is_inside;
+}
+
 std::string java_address(std::string_view host) {
     const std::optional<IpAddress> address =
         host.contains(':') ? address_of_host(host) : std::nullopt;

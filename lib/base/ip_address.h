@@ -15,6 +15,15 @@ using IpAddress = std::vector<std::uint8_t>;
 // Reads an address without brackets. An IPv4-mapped address ("::ffff:10.0.0.1") is read as IPv4.
 std::optional<IpAddress> parse_ip_address(std::string_view text);
 
+struct IpRange {
+    IpAddress address;
+    std::size_t bits = 0;
+
+    // Reads "10.0.0.0/8", "fd00::/64" or a single address.
+    static std::optional<IpRange> parse(std::string_view text);
+    bool contains(const IpAddress& other) const;
+};
+
 // Returns an IPv6 address as Java prints it, with all eight groups: "[::1]" and "::1" both give
 // "0:0:0:0:0:0:0:1". Any other host is returned unchanged.
 std::string java_address(std::string_view host);
