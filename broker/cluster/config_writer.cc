@@ -8,6 +8,8 @@
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/collections.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -20,7 +22,7 @@ std::optional<std::string> parent_of(const std::string& entity) {
 
 // A replacement needs no readable znode, and keeps the settings that only brokers write.
 Result<controller::ConfigMap> changed_config(BytesView stored, const api::ConfigChanges& changes,
-                                             bool replace) {
+                                             bool replace, bool is_by_client) {
     Result<controller::ConfigMap> present = controller::decode_config(stored);
     controller::ConfigMap config;
     if (!replace) {
@@ -29,12 +31,19 @@ Result<controller::ConfigMap> changed_config(BytesView stored, const api::Config
         config.insert(present->extract(std::string(settings::kMirrorSetting)));
         config.insert(present->extract(std::string(settings::kRestoreSetting)));
     }
+    const auto noted = config.extract(std::string(settings::kLocalSettings));
+    auto local = to_set<std::string>(words_of(noted ? noted.mapped() : "", ","));
     for (const auto& [key, value] : changes) {
-        if (value) {
-            config[key] = *value;
-        } else {
-            config.erase(key);
+        if (is_by_client || !local.contains(key)) {
+            config = api::after_changes(std::move(config), {{key, value}});
+            local.erase(key);
         }
+        if (is_by_client && value) {
+            local.insert(key);
+        }
+    }
+    if (!local.empty() && config.contains(std::string(settings::kMirrorSetting))) {
+        config.emplace(settings::kLocalSettings, fmt::to_string(fmt::join(local, ",")));
     }
     return config;
 }
@@ -62,9 +71,9 @@ jobs::Job<> ConfigWriter::change(std::string entity, api::ConfigChanges changes,
     controller::ConfigMap before;
     controller::ConfigMap after;
     const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
-        controller::ConfigMap config =
-            TRY(with_context(fmt::format("the present settings of {} cannot be read", entity),
-                             changed_config(data_of(node), changes, replace)));
+        controller::ConfigMap config = TRY(
+            with_context(fmt::format("the present settings of {} cannot be read", entity),
+                         changed_config(data_of(node), changes, replace, !by.controller_epoch)));
         // A repetition after a lost answer may find its own values.
         if (auto found = controller::decode_config(data_of(node)).value_or(controller::ConfigMap());
             found != config) {

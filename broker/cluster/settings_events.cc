@@ -83,7 +83,7 @@ void SettingsEvents::report(const std::string& entity, const Values& before, con
     for (const std::string& name : names) {
         const std::string* old_value = find_value(before, name);
         const std::string* new_value = find_value(after, name);
-        if (name != settings::kMirrorSetting && name != settings::kRestoreSetting &&
+        if (!name.starts_with(settings::kMirrorSetting) && name != settings::kRestoreSetting &&
             (old_value == nullptr || new_value == nullptr || *old_value != *new_value)) {
             event.what = describe_change(name, old_value, new_value);
             x_sink.emit(event);

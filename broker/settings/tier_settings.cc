@@ -1,4 +1,6 @@
 // Settings of the bucket, and of what uses it: tiered storage and backups.
+#include <set>
+
 #include "broker/settings/declarations.h"
 
 namespace millrace::broker::settings {
@@ -227,20 +229,23 @@ std::vector<Setting> bucket_settings() {
     };
 }
 
-// The same settings below millrace.restore.bucket.
-std::vector<Setting> restore_bucket_settings() {
-    std::vector<Setting> all = bucket_settings();
-    static const std::vector<std::string> names = [&all] {
-        std::vector<std::string> made;
-        made.reserve(all.size());
-        for (const Setting& setting : all) {
-            made.emplace_back(setting.name).insert(setting.name.find('.'), ".restore");
+// The same settings below millrace.restore.bucket, and those of AWS's credentials for links.
+std::vector<Setting> settings_like_the_buckets() {
+    static std::set<std::string> names;
+    constexpr std::array<std::string_view, 9> kOfCredentials{
+        "ssl", "credentials", "access", "secret", "session", "role", "web", "sts", "proxy"};
+    std::vector<Setting> all;
+    for (const Setting& setting : bucket_settings()) {
+        const std::string name(setting.name.substr(std::string_view("millrace.bucket.").size()));
+        const auto add = [&](const char* prefix, std::string_view doc) {
+            all.push_back(
+                {.name = *names.insert(prefix + name).first, .type = setting.type, .doc = doc});
+        };
+        add("millrace.restore.bucket.",
+            "As below millrace.bucket, for the bucket with the backups of other clusters");
+        if (std::ranges::count(kOfCredentials, name.substr(0, name.find('.'))) > 0) {
+            add("millrace.link.aws.", "As below millrace.bucket, for links with AWS_MSK_IAM");
         }
-        return made;
-    }();
-    for (std::size_t i = 0; i < all.size(); ++i) {
-        all[i].name = names[i];
-        all[i].doc = "As below millrace.bucket, for the bucket with the backups of other clusters";
     }
     return all;
 }
@@ -308,7 +313,7 @@ std::vector<Setting> unused_tier_settings() {
 std::vector<Setting> tier_settings() {
     std::vector<Setting> all = tiered_topic_settings();
     for (auto* part : {tier_work_settings, backup_settings, bucket_settings,
-                       restore_bucket_settings, unused_tier_settings}) {
+                       settings_like_the_buckets, unused_tier_settings}) {
         append(all, part());
     }
     return all;

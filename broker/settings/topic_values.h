@@ -14,6 +14,8 @@ namespace millrace::broker::settings {
 // Among the stored settings of a mirror topic, this name holds its state. Clients neither see nor
 // change it.
 inline constexpr std::string_view kMirrorSetting = "millrace.mirror";
+// The names of the settings that clients have given a mirror topic. Its link leaves them alone.
+inline constexpr std::string_view kLocalSettings = "millrace.mirror.local";
 // A topic has this one while it is being restored. The value is the floor of its leader epochs.
 inline constexpr std::string_view kRestoreSetting = "millrace.restore";
 // Share groups write their dead letters only to topics with this setting.

@@ -310,6 +310,19 @@ Result<Configuration> read_directory(const Values& values, std::string_view path
     return Configuration(DirectoryConfiguration{std::string(path)});
 }
 
+Result<Values> read_values(const SettingSource& source, std::string_view prefix) {
+    Values values;
+    for (const SettingRow& row : kSettingRows) {
+        const std::string given = source(fmt::format("{}{}", prefix, row.name)).value_or("");
+        const std::string_view value = trim_value(given);
+        if (!runtime::is_header_value(value)) {
+            return fail_setting(row.name, "has a line break or a control character inside it");
+        }
+        values[row.name] = value.empty() ? row.preset : value;
+    }
+    return values;
+}
+
 }  // namespace
 
 bool HttpConfiguration::uses_tls() const {
@@ -326,17 +339,25 @@ std::vector<std::string_view> setting_names() {
     return names;
 }
 
-Result<Configuration> read_configuration(const SettingSource& source) {
-    Values values;
-    for (const SettingRow& row : kSettingRows) {
-        const std::string given =
-            source(fmt::format("{}{}", kSettingPrefix, row.name)).value_or("");
-        const std::string_view value = trim_value(given);
-        if (!runtime::is_header_value(value)) {
-            return fail_setting(row.name, "has a line break or a control character inside it");
-        }
-        values[row.name] = value.empty() ? row.preset : value;
+Result<HttpConfiguration> read_identity(const SettingSource& source, std::string_view prefix) {
+    const Values values = TRY(read_values(source, prefix));
+    const std::string kind = TRY(choice(values, "credentials", kSigningKinds));
+    HttpConfiguration http{.ca_path = values.at("ssl.ca.location")};
+    http.credentials = TRY(read_credentials(values, kind));
+    TRY(read_proxy(values, http));
+    return http;
+}
+
+Error named_below(std::string_view prefix, Error error) {
+    for (std::size_t at = error.message.find(kSettingPrefix); at != std::string::npos;
+         at = error.message.find(kSettingPrefix, at + prefix.size())) {
+        error.message.replace(at, kSettingPrefix.size(), prefix);
     }
+    return error;
+}
+
+Result<Configuration> read_configuration(const SettingSource& source) {
+    Values values = TRY(read_values(source, kSettingPrefix));
     for (const std::string_view scheme : {"s3://", "az://"}) {
         if (const auto location = after_scheme(values["url"], scheme)) {
             return read_service(values, scheme, *location);

@@ -52,6 +52,11 @@ std::vector<std::string_view> setting_names();
 // Errors: invalid_argument, which names the setting and never quotes a secret.
 Result<Configuration> read_configuration(const SettingSource& source);
 
+// Reads only the credentials and the way to them, for another service of AWS.
+Result<HttpConfiguration> read_identity(const SettingSource& source, std::string_view prefix);
+// The error with the names that its settings have below `prefix`.
+Error named_below(std::string_view prefix, Error error);
+
 // Like open_store, for settings that were checked.
 Result<std::unique_ptr<Store>> open_configured(runtime::Runtime runtime,
                                                const Configuration& configuration);

@@ -6,6 +6,7 @@
 
 #include "lib/base/base64.h"
 #include "lib/base/bytes.h"
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/sasl/crypto.h"
 
@@ -25,29 +26,26 @@ std::string canonical_query(const runtime::HttpRequest& request) {
     return query;
 }
 
-std::string with_single_spaces(std::string_view value) {
-    std::string result;
-    for (const std::string& word : words_of(value, " \t")) {
-        result.append(result.empty() ? "" : " ").append(word);
-    }
-    return result;
+std::string signing_time(WallTime now) {
+    std::string time = to_iso8601(now);
+    std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
+    return time;
 }
 
-}  // namespace
+std::string scope_of(std::string_view time, std::string_view region, std::string_view service) {
+    return fmt::format("{}/{}/{}/aws4_request", time.substr(0, 8), region, service);
+}
 
-std::string authorization_of(const runtime::HttpRequest& request, const Credentials& credentials,
-                             std::string_view region) {
+std::string signature_of(const runtime::HttpRequest& request, std::string_view body_hash,
+                         const Credentials& credentials, std::string_view time,
+                         std::string_view scope) {
     std::string headers;
-    std::string names;
     for (const auto& [name, value] : request.headers) {
-        headers += fmt::format("{}:{}\n", name, with_single_spaces(value));
-        names.append(names.empty() ? "" : ";").append(name);
+        headers += fmt::format("{}:{}\n", name, fmt::join(words_of(value, " \t"), " "));
     }
     const std::string canonical = fmt::format(
         "{}\n{}\n{}\n{}\n{}\n{}", request.method, runtime::percent_encode(request.path, "/"),
-        canonical_query(request), headers, names, request.headers.at("x-amz-content-sha256"));
-    const std::string& time = request.headers.at("x-amz-date");
-    const std::string scope = fmt::format("{}/{}/s3/aws4_request", time.substr(0, 8), region);
+        canonical_query(request), headers, fmt::join(key_vector(request.headers), ";"), body_hash);
     std::string key = "AWS4" + credentials.secret_access_key;
     for (const std::string_view part : split_text(scope, '/')) {
         key = sasl::hmac(sasl::Hash::sha256, key, part);
@@ -55,16 +53,41 @@ std::string authorization_of(const runtime::HttpRequest& request, const Credenti
     const std::string text =
         fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope,
                     to_hex(as_bytes(sasl::digest(sasl::Hash::sha256, canonical))));
+    return to_hex(as_bytes(sasl::hmac(sasl::Hash::sha256, key, text)));
+}
+
+}  // namespace
+
+std::string authorization_of(const runtime::HttpRequest& request, const Credentials& credentials,
+                             std::string_view region) {
+    const std::string& time = request.headers.at("x-amz-date");
+    const std::string& body_hash = request.headers.at("x-amz-content-sha256");
+    const std::string scope = scope_of(time, region, "s3");
     return fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-                       credentials.access_key_id, scope, names,
-                       to_hex(as_bytes(sasl::hmac(sasl::Hash::sha256, key, text))));
+                       credentials.access_key_id, scope,
+                       fmt::join(key_vector(request.headers), ";"),
+                       signature_of(request, body_hash, credentials, time, scope));
+}
+
+void presign(runtime::HttpRequest& request, const Credentials& credentials, std::string_view region,
+             std::string_view service, WallTime now) {
+    const std::string time = signing_time(now);
+    const std::string scope = scope_of(time, region, service);
+    request.query["X-Amz-Algorithm"] = "AWS4-HMAC-SHA256";
+    request.query["X-Amz-Credential"] = credentials.access_key_id + "/" + scope;
+    request.query["X-Amz-Date"] = time;
+    request.query["X-Amz-SignedHeaders"] = "host";
+    if (!credentials.session_token.empty()) {
+        request.query["X-Amz-Security-Token"] = credentials.session_token;
+    }
+    const std::string no_body = to_hex(as_bytes(sasl::digest(sasl::Hash::sha256, "")));
+    request.query.emplace("X-Amz-Signature",
+                          signature_of(request, no_body, credentials, time, scope));
 }
 
 void sign(runtime::HttpRequest& request, const Credentials& credentials, std::string_view region,
           WallTime now) {
-    std::string time = to_iso8601(now);
-    std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
-    request.headers["x-amz-date"] = std::move(time);
+    request.headers["x-amz-date"] = signing_time(now);
     request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
     if (!credentials.session_token.empty()) {
         request.headers["x-amz-security-token"] = credentials.session_token;

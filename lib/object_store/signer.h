@@ -1,4 +1,4 @@
-// AWS Signature Version 4 for S3, and Azure's Shared Key, as pure functions.
+// AWS Signature Version 4, and Azure's Shared Key, as pure functions.
 #pragma once
 
 #include <string>
@@ -26,6 +26,11 @@ void sign(runtime::HttpRequest& request, const Credentials& credentials, std::st
 // The authorization header for a request that has x-amz-date and x-amz-content-sha256.
 std::string authorization_of(const runtime::HttpRequest& request, const Credentials& credentials,
                              std::string_view region);
+
+// Adds the signature and its parameters to the query of a request whose only header is host, and
+// which has no body.
+void presign(runtime::HttpRequest& request, const Credentials& credentials, std::string_view region,
+             std::string_view service, WallTime now);
 
 // Adds authorization to a request that has x-ms-date, and query names in lower case. The key is
 // valid base64.

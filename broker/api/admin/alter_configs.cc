@@ -254,16 +254,6 @@ void plan_value(const Subject& subject, const kafka::AlterConfigsRequest::Resour
     }
 }
 
-settings::ConfigMap after_changes(settings::ConfigMap own, const ConfigChanges& changes) {
-    for (const auto& [key, value] : changes) {
-        own.erase(key);
-        if (value) {
-            own.emplace(key, *value);
-        }
-    }
-    return own;
-}
-
 // Checks the settings that a group would have against each other and the broker's bounds.
 void check_group(const Services& services, bool replace, Planned& plan) {
     const settings::ConfigMap own = after_changes(

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/api/call/authorization.h"
 #include "broker/api/call/handlers.h"
 #include "broker/api/call/links.h"
 #include "broker/api/call/replica_orders.h"
@@ -542,6 +543,9 @@ void handle_update_metadata(Services& services, kafka::UpdateMetadataRequest req
     const ErrorCode fenced = check_epochs(services, request);
     response.error_code = wire_code(fenced);
     if (fenced == ErrorCode::none) {
+        if (services.authorization != nullptr) {
+            services.authorization->controller = call.principal();
+        }
         read_settings_of_new_topics(services, request);
         const controller::MetadataCache::Change change = services.metadata.apply(request);
         if (!change.removed_topics.empty()) {

@@ -32,6 +32,7 @@ struct Authorization {
     const acl::Authorizer& authorizer;
     AclStore& store;
     acl::AuditLog audit = {};
+    kafka::Principal controller = {};  // as whom it has last sent metadata to this broker
 };
 
 }  // namespace millrace::broker::api

@@ -70,6 +70,16 @@ struct CreateOptions {
 // Changes of the settings of an entity. No value: the setting is taken away.
 using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 
+inline settings::ConfigMap after_changes(settings::ConfigMap own, const ConfigChanges& changes) {
+    for (const auto& [key, value] : changes) {
+        own.erase(key);
+        if (value) {
+            own.emplace(key, *value);
+        }
+    }
+    return own;
+}
+
 // Cluster-wide matters that go through the coordinators. All callbacks run on the loop, in a later turn.
 class Cluster {
  public:

@@ -3,7 +3,12 @@
 
 #include "broker/api/call/authorization.h"
 #include "broker/link/copy/grant_copy.h"
+#include "broker/link/model/acl_choice.h"
+#include "broker/link/model/topic_choice.h"
 #include "broker/log/format/key_offsets.h"
+#include "lib/base/collections.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
@@ -18,89 +23,122 @@ std::string key_of(const kafka::AclBinding& acl) {
     return fmt::format("{:016x}", log::hash_of(as_bytes(text), {})[0]);
 }
 
+Job<bool> ask_for_host_ranges(const LinkContext& link) {
+    constexpr int kKafkaWithRanges = 32;  // 4.4-IV1
+    if (const int level = CO_TRY(co_await link.ask_source(admin::metadata_version())); level > 0) {
+        co_return level >= kKafkaWithRanges;
+    }
+    auto call = admin::make_call<bool>(kafka::TheController{}, kafka::DescribeLinksRequest(),
+                                       &kafka::DescribeLinksResponse::has_host_ranges);
+    call.envelope.needs = kafka::Feature::link;
+    const Result<bool> has = co_await link.ask_source(std::move(call));
+    co_return has || has.error().code != Errc::unsupported ? has : Result<bool>(false);
+}
+
 class AclGrants final : public GrantKind {
  public:
-    explicit AclGrants(LinkContext& link) : x_link(link) {}
+    AclGrants(LinkContext& link, api::Authorization& own) : x_link(link), x_own(own) {}
 
-    MadeKind kind() const override { return MadeKind::acls; }
-
-    // An ACL that this cluster cannot store is left out.
-    Job<Grants> list_source() override {
-        if (authorization() == nullptr) {
-            co_return fail(
-                Errc::unsupported,
-                "this cluster has no authorizer; set authorizer.class.name on its brokers");
-        }
+    Job<> run() {
         const admin::Acls listed =
             CO_TRY(with_context("cannot list the ACLs of the source",
                                 co_await x_link.ask_source(admin::describe_acls())));
-        x_acls.clear();
-        Grants grants;
-        for (const kafka::AclBinding& acl : listed) {
-            if (acl::check_binding(acl)) {
-                grants[x_acls.try_emplace(key_of(acl), acl).first->first];
-            }
+        if (std::ranges::any_of(listed,
+                                [](const auto& acl) { return acl.entry.host.contains('/'); })) {
+            x_here.source_has_ranges = CO_TRY(co_await ask_for_host_ranges(x_link));
         }
-        co_return grants;
+        const auto super_users =
+            kafka::parse_principals(x_link.controls.services.config.values().super_users);
+        if (std::ranges::count(*super_users, x_own.controller) == 0) {
+            x_here.brokers = x_own.controller.to_string();
+        }
+        x_here.of_cluster = value_or(
+            x_own.authorizer.acls(),
+            {.type = kafka::ResourceType::cluster, .name = std::string(kafka::kClusterResource)},
+            {});
+        const AclChoice choice = choose_acls(listed, x_here);
+        Grants source;
+        for (const kafka::AclBinding& acl : choice.wanted) {
+            source[x_acls.try_emplace(key_of(acl), acl).first->first];
+        }
+        CO_TRY(co_await copy_grants(x_link, MadeKind::acls, source, *this));
+        co_return choice.problems.empty() ? Status()
+                                          : fail(Errc::conflict, summary_of(choice.problems));
     }
 
-    Grants list_own(const Grants& /*source*/, const Made& /*made*/) override {
+ private:
+    Grants list_own() override {
+        x_promoted = x_link.promoted_topics();
         Grants own;
-        for (const auto& [pattern, entries] : authorization()->authorizer.acls()) {
+        for (const auto& [pattern, entries] : x_own.authorizer.acls()) {
             for (const kafka::AclEntry& entry : entries) {
                 const kafka::AclBinding acl{pattern, entry};
                 own[x_acls.try_emplace(key_of(acl), acl).first->first];
+                if (covers_promoted(pattern)) {
+                    x_moved.insert(entry.principal);
+                }
             }
         }
         return own;
     }
 
-    // The ACLs of other topics go on being copied, and so does every new permission.
-    bool is_held(const std::string& key, bool is_removed) const override {
-        const auto found = x_acls.find(key);
-        if (found == x_acls.end()) {
-            return false;
-        }
-        const auto& [pattern, entry] = found->second;
-        if (!is_removed && entry.permission == kafka::AclPermission::allow) {
-            return false;
-        }
-        if (pattern.type != kafka::ResourceType::topic || pattern.name == "*" ||
-            pattern.pattern_type != kafka::PatternType::literal) {
-            return true;
-        }
-        const auto record = x_link.controls.records.find(pattern.name);
-        return x_link.record.phase != LinkPhase::open ||
-               (record != x_link.controls.records.end() &&
-                record->second->phase >= mirror::Phase::draining);
+    std::string describe(const std::string& key) const override {
+        return describe_acl(x_acls.at(key));
     }
 
-    Job<> apply(const GrantPlan& plan) override {
+    bool covers_promoted(const kafka::ResourcePattern& pattern) const {
+        const auto first = x_promoted.lower_bound(pattern.name == "*" ? "" : pattern.name);
+        return first != x_promoted.end() &&
+               covers_name(pattern, {.type = kafka::ResourceType::topic, .name = *first});
+    }
+
+    // The ACLs of other applications go on being copied, and so does every new permission.
+    std::string_view hold(const std::string& key, bool is_removed) const override {
+        const kafka::AclBinding& acl = x_acls.at(key);
+        if (x_here.locks_out(acl, is_removed)) {
+            return kWouldLockOut;
+        }
+        const bool is_of_topic = acl.pattern.type == kafka::ResourceType::topic;
+        const auto* const record = find_value(x_link.controls.records, acl.pattern.name);
+        const bool has_moved =
+            x_link.record.phase != LinkPhase::open || covers_promoted(acl.pattern) ||
+            (is_of_topic
+                 ? acl.pattern.pattern_type == kafka::PatternType::literal && record != nullptr &&
+                       (*record)->link == x_link.name && (*record)->is_failover
+                 : x_moved.contains(acl.entry.principal));
+        return has_moved && (is_removed || denies(acl)) ? kHeldForPromotion : "";
+    }
+
+    // Nothing is granted before the new denials are in force.
+    Job<> apply(const api::ConfigChanges& changes) override {
+        const Status denied =
+            co_await edit(changes, [](bool adds, bool is_denial) { return adds && is_denial; });
+        CO_TRY(co_await edit(changes, [&](bool adds, bool is_denial) {
+            return adds == is_denial ? !adds : denied.has_value();
+        }));
+        co_return denied;
+    }
+
+    Job<> edit(const api::ConfigChanges& changes, std::function<bool(bool, bool)> is_chosen) {
         std::map<kafka::ResourcePattern, acl::Edit> by_pattern;
-        const auto edit_of = [&](const kafka::ResourcePattern& pattern) -> acl::Edit& {
-            return by_pattern.try_emplace(pattern, pattern).first->second;
-        };
-        for (const auto& [key, value] : plan.set) {
-            if (const auto found = x_acls.find(key); found != x_acls.end()) {
-                edit_of(found->second.pattern).added.insert(found->second.entry);
+        for (const auto& [key, value] : changes) {
+            if (!is_chosen(value.has_value(), denies(x_acls.at(key)))) {
+                continue;
+            }
+            const auto& [pattern, entry] = x_acls.at(key);
+            acl::Edit& edit = by_pattern.try_emplace(pattern, pattern).first->second;
+            if (value) {
+                edit.added.insert(entry);
+            } else {
+                edit.removed.push_back({pattern.type, pattern.pattern_type, pattern.name,
+                                        entry.principal, entry.host, entry.operation,
+                                        entry.permission});
             }
         }
-        for (const std::string& key : plan.removed) {
-            if (const auto found = x_acls.find(key); found != x_acls.end()) {
-                const auto& [pattern, entry] = found->second;
-                edit_of(pattern).removed.push_back({pattern.type, pattern.pattern_type,
-                                                    pattern.name, entry.principal, entry.host,
-                                                    entry.operation, entry.permission});
-            }
-        }
-        std::vector<acl::Edit> edits;
-        edits.reserve(by_pattern.size());
-        for (auto& [pattern, edit] : by_pattern) {
-            edits.push_back(std::move(edit));
-        }
+        auto edits = to_vector<acl::Edit>(by_pattern, [](const auto& one) { return one.second; });
         const auto outcomes =
             CO_TRY(co_await Future<api::AclStore::Outcomes>([&](const auto& done) {
-                authorization()->store.edit(
+                x_own.store.edit(
                     std::move(edits), [done](const auto&, const auto& all) { done(all); },
                     x_link.asker());
             }));
@@ -110,17 +148,23 @@ class AclGrants final : public GrantKind {
         co_return {};
     }
 
- private:
-    api::Authorization* authorization() const { return x_link.controls.services.authorization; }
-
     LinkContext& x_link;
-    std::map<std::string, kafka::AclBinding> x_acls;  // of both clusters, in this round
+    api::Authorization& x_own;
+    AclSurroundings x_here;
+    std::map<std::string, kafka::AclBinding> x_acls;  // of both clusters
+    std::set<std::string> x_promoted;
+    std::set<std::string> x_moved;  // the principals with ACLs on those topics
 };
 
 }  // namespace
 
-std::unique_ptr<GrantKind> make_acl_grants(LinkContext& link) {
-    return std::make_unique<AclGrants>(link);
+Job<> copy_acls(LinkContext& link) {
+    if (link.controls.services.authorization == nullptr) {
+        co_return fail(Errc::unsupported,
+                       "this cluster has no authorizer; set authorizer.class.name on its brokers");
+    }
+    AclGrants grants(link, *link.controls.services.authorization);
+    co_return co_await grants.run();
 }
 
 }  // namespace millrace::broker::link

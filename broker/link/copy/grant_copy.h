@@ -1,9 +1,8 @@
-// Copies the ACLs or the quotas of the source. It changes and deletes only those that the link has
-// made, and only after a listing that has succeeded.
+// Compares the ACLs or the quotas of both clusters. What both have had follows the source, and what
+// was changed here stays and is shown. Nothing changes after a listing that has failed.
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "broker/link/copy/link_context.h"
@@ -14,30 +13,39 @@ namespace millrace::broker::link {
 using Grants = std::map<std::string, std::string>;
 
 struct GrantPlan {
-    Grants set;
-    Made removed;
+    api::ConfigChanges changes;
+    std::map<std::string, std::string_view> differences;  // that stay, and how each is described
+    Made shared;
 };
 
-// Pure. `own` has at least those of this cluster that `source` or `made` names.
-GrantPlan plan_grants(const Grants& source, const Grants& own, const Made& made);
+// Pure. `shared` is that of the last plan.
+GrantPlan plan_grants(const Grants& source, const Grants& own, const Made& shared);
 
-// One kind of them, at the source and here.
+// One kind of them, for one round.
 class GrantKind {
  public:
     virtual ~GrantKind() = default;
 
-    virtual MadeKind kind() const = 0;
-    virtual Job<Grants> list_source() = 0;
-    // These follow a listing.
-    virtual Grants list_own(const Grants& source, const Made& made) = 0;
-    // Whether the change is left out once a cut-over has begun.
-    virtual bool is_held(const std::string& /*key*/, bool /*is_removed*/) const { return true; }
-    virtual Job<> apply(const GrantPlan& plan) = 0;
+    virtual Grants list_own() = 0;
+    virtual std::string describe(const std::string& key) const = 0;
+    // Why the change must be left out, or nothing.
+    virtual std::string_view hold(const std::string& key, bool is_removed) const = 0;
+    virtual Job<> apply(const api::ConfigChanges& changes) = 0;
 };
 
-std::unique_ptr<GrantKind> make_acl_grants(LinkContext& link);
-std::unique_ptr<GrantKind> make_quota_grants(LinkContext& link);
+// Producers may lose their rights at the source for the cut-over, and need them here.
+inline constexpr std::string_view kHeldForPromotion = "has changed at the source since a promotion";
 
-Job<> copy_grants(const LinkContext& link, GrantKind& kind);
+Job<> copy_grants(LinkContext& link, MadeKind stored, const Grants& source, GrantKind& kind);
+Job<> copy_acls(LinkContext& link);
+Job<> copy_quotas(LinkContext& link);
+
+struct GrantCopy {
+    const char* kind;  // of its problems
+    bool LinkSettings::* is_wanted;
+    Job<> (*run)(LinkContext&);
+};
+inline constexpr GrantCopy kGrantCopies[] = {{"acls", &LinkSettings::copies_acls, copy_acls},
+                                             {"quotas", &LinkSettings::copies_quotas, copy_quotas}};
 
 }  // namespace millrace::broker::link

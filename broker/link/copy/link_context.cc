@@ -25,11 +25,24 @@ bool LinkContext::has_fetching_topics() const {
                                [](const MirrorTopic& topic) { return topic.record->fetches(); });
 }
 
-bool LinkContext::is_promoting() const {
-    return record.phase != LinkPhase::open ||
-           std::ranges::any_of(topics(), [](const MirrorTopic& topic) {
-               return topic.record->phase >= mirror::Phase::draining;
-           });
+std::set<std::string> LinkContext::promoted_topics() const {
+    std::set<std::string> names;
+    for (const auto& [topic, state] : topics()) {
+        if (state->phase >= mirror::Phase::draining && !state->is_failover) {
+            names.insert(topic);
+        }
+    }
+    return names;
+}
+
+std::vector<std::string> LinkContext::all_differences() const {
+    std::vector<std::string> all;
+    for (const auto& [subject, sentences] : differences) {
+        for (const std::string& sentence : sentences) {
+            all.push_back(fmt::format("{}: {}", subject, sentence));
+        }
+    }
+    return all;
 }
 
 TopicFacts LinkContext::facts_of(const MirrorTopic& topic) const {

@@ -7,6 +7,7 @@
 
 #include "broker/link/copy/mirror_reports.h"
 #include "broker/link/copy/mirror_writer.h"
+#include "broker/link/model/source_access.h"
 #include "broker/link/partition/mirror_set.h"
 #include "lib/kafka/admin/call.h"
 #include "lib/kafka/links.h"
@@ -33,6 +34,7 @@ struct Controls {
     api::BrokerClients& brokers;
     // Makes the controller compare the topic's floor of leader epochs with the one that it knows.
     std::function<void(const std::string& topic)> check_epoch_floor;
+    const SourceAccess& access;
 
     Job<> change_links(LinkStore::Edit edit) const { return store.change(znodes, std::move(edit)); }
 };
@@ -54,11 +56,18 @@ struct LinkContext {
     std::unique_ptr<mirror::SourceClient> source = nullptr;
     std::optional<mirror::SourceMetadata> metadata = std::nullopt;  // the last that was read
     Instant metadata_at = {};
+    // What differs from the source and stays so, by what was compared.
+    std::map<std::string, std::vector<std::string>> differences = {};
 
     std::vector<MirrorTopic> topics() const { return topics_of(controls, name); }
     bool has_fetching_topics() const;
-    // Whether the cut-over of any topic has begun.
-    bool is_promoting() const;
+    bool copies_grants() const {
+        return (settings.copies_acls || settings.copies_quotas) && !record.is_paused &&
+               !record.is_closed();
+    }
+    std::vector<std::string> all_differences() const;
+    // Those whose planned cut-over has begun or is complete.
+    std::set<std::string> promoted_topics() const;
     TopicFacts facts_of(const MirrorTopic& topic) const;
     // Null unless the source was last seen with this very topic.
     const mirror::SourceMetadata::Topic* at_source(const MirrorTopic& topic) const;

@@ -4,7 +4,8 @@
 #include <cmath>
 
 #include "broker/link/copy/grant_copy.h"
-#include "broker/quota/entity.h"
+#include "broker/quota/client_quotas.h"
+#include "lib/base/collections.h"
 #include "lib/jobs/in_parallel.h"
 #include "lib/kafka/admin/users.h"
 
@@ -29,87 +30,81 @@ std::optional<quota::Entity> entity_of(const kafka::DescribeClientQuotasResponse
     return quota::Entity::from_path(entity.path()) == entity ? std::optional(entity) : std::nullopt;
 }
 
-Grants grants_of(const admin::Quotas& quotas) {
-    Grants grants;
-    for (const auto& entry : quotas) {
-        const auto entity = entity_of(entry);
-        for (const auto& [key, value] : entry.values) {
-            if (entity && entity->kind_of(key) && std::isfinite(value) && value > 0) {
-                // Kafka reads most quotas as whole numbers.
-                const double number = std::min(value, 9e18);
-                grants[entity->path() + " " + key] = number == std::round(number)
-                                                         ? fmt::format("{:.0f}", number)
-                                                         : fmt::format("{}", number);
-            }
-        }
-    }
-    return grants;
-}
-
-std::pair<std::string, std::string> split_key(const std::string& key) {
-    const std::size_t blank = std::min(key.rfind(' '), key.size());
-    return {key.substr(0, blank), key.substr(std::min(blank + 1, key.size()))};
+// Kafka reads most quotas as whole numbers.
+std::string quota_text(double value) {
+    const double number = std::min(value, 9e18);
+    return number == std::round(number) ? fmt::format("{:.0f}", number) : fmt::format("{}", number);
 }
 
 class QuotaGrants final : public GrantKind {
  public:
     explicit QuotaGrants(LinkContext& link) : x_link(link) {}
 
-    MadeKind kind() const override { return MadeKind::quotas; }
-
-    // Kafka in ZooKeeper mode lists addresses only when it is asked for them.
-    Job<Grants> list_source() override {
-        const std::vector<std::vector<admin::QuotaPart>> filters{{}, {{"ip", std::nullopt}}};
-        Grants all;
-        for (const auto& filter : filters) {
-            const auto listed = co_await x_link.ask_source(admin::describe_quotas(filter));
-            all.merge(
-                grants_of(CO_TRY(with_context("cannot list the quotas of the source", listed))));
-        }
-        co_return all;
-    }
-
-    Grants list_own(const Grants& source, const Made& /*made*/) override {
+    Grants list_own() override {
+        x_is_held = x_link.record.phase != LinkPhase::open || !x_link.promoted_topics().empty();
         Grants own;
-        for (const auto& [key, value] : source) {
-            const auto [path, name] = split_key(key);
-            const auto& config = x_link.controls.services.cluster.config_of(path);
-            if (const auto found = config.find(name); found != config.end()) {
-                own.emplace(key, found->second);
+        for (const auto& [entity, values] : x_link.controls.services.quotas.entities()) {
+            for (std::size_t kind = 0; kind < values.size(); ++kind) {
+                if (const auto value = values[kind]) {
+                    own[fmt::format("{} {}", entity.path(), quota::kKeys[kind])] =
+                        quota_text(*value);
+                }
             }
         }
         return own;
     }
 
-    Job<> apply(const GrantPlan& plan) override {
+    std::string describe(const std::string& key) const override { return key; }
+    std::string_view hold(const std::string& /*key*/, bool /*is_removed*/) const override {
+        return x_is_held ? kHeldForPromotion : "";
+    }
+
+    Job<> apply(const api::ConfigChanges& changes) override {
         std::map<std::string, api::ConfigChanges> by_entity;
-        for (const auto& [key, value] : plan.set) {
-            const auto [path, name] = split_key(key);
-            by_entity[path][name] = value;
+        for (const auto& [key, value] : changes) {
+            by_entity[key.substr(0, key.rfind(' '))][key.substr(key.rfind(' ') + 1)] = value;
         }
-        for (const std::string& key : plan.removed) {
-            const auto [path, name] = split_key(key);
-            const auto entity = quota::Entity::from_path(path);
-            if (entity && entity->kind_of(name)) {
-                by_entity[path][name] = std::nullopt;
-            }
-        }
-        std::vector<Future<>> writes;
-        writes.reserve(by_entity.size());
-        for (auto& [path, changes] : by_entity) {
-            writes.push_back(x_link.alter_config(path, std::move(changes)));
-        }
-        return jobs::all_of(std::move(writes));
+        const Status written =
+            co_await jobs::all_of(to_vector<Future<>>(by_entity, [this](const auto& one) {
+                return x_link.alter_config(one.first, one.second);
+            }));
+        CO_TRY(co_await Future<>([this](const auto& done) {
+            x_link.controls.services.cluster.catch_up_configs([done] { done({}); });
+        }));
+        co_return written;
     }
 
  private:
     LinkContext& x_link;
+    bool x_is_held = false;
 };
 
 }  // namespace
 
-std::unique_ptr<GrantKind> make_quota_grants(LinkContext& link) {
-    return std::make_unique<QuotaGrants>(link);
+// Kafka in ZooKeeper mode lists addresses only when it is asked for them.
+Job<> copy_quotas(LinkContext& link) {
+    const std::vector<std::vector<admin::QuotaPart>> filters{{}, {{"ip", std::nullopt}}};
+    Grants source;
+    Status usable;
+    for (const auto& filter : filters) {
+        const auto listed = co_await link.ask_source(admin::describe_quotas(filter));
+        for (const auto& entry :
+             CO_TRY(with_context("cannot list the quotas of the source", listed))) {
+            const auto entity = entity_of(entry);
+            for (const auto& [key, value] : entry.values) {
+                if (entity && entity->kind_of(key) && std::isfinite(value) && value > 0) {
+                    source[entity->path() + " " + key] = quota_text(value);
+                } else {
+                    usable =
+                        fail(Errc::unsupported,
+                             fmt::format("the quota {:.100}={} cannot be set here", key, value));
+                }
+            }
+        }
+    }
+    QuotaGrants grants(link);
+    CO_TRY(co_await copy_grants(link, MadeKind::quotas, source, grants));
+    co_return usable;
 }
 
 }  // namespace millrace::broker::link

@@ -96,6 +96,11 @@ Job<> SettingsCopy::copy(std::vector<std::string> topics) {
 }
 
 Job<> SettingsCopy::run() {
+    std::erase_if(x_link.differences, [this](const auto& one) {
+        const auto record =
+            value_or(x_link.controls.records, one.first.substr(one.first.find(' ') + 1), {});
+        return one.first.starts_with("topic ") && (!record || !record->fetches());
+    });
     std::vector<std::string> names;
     for (const MirrorTopic& topic : x_link.topics()) {
         if (topic.name > x_last_read && names.size() < kTopicsPerRound && topic.record->fetches() &&
@@ -112,14 +117,12 @@ Job<> SettingsCopy::apply(const ByTopic& found) {
     std::map<std::string, api::ConfigChanges> changed;
     for (const auto& [topic, copied] : found) {
         const auto& own = cluster.config_of(controller::paths::topic_entity(topic));
-        api::ConfigChanges changes = copied.values;
-        std::erase_if(changes, [&](const auto& change) {
-            const auto present = own.find(change.first);
-            return change.second ==
-                   (present == own.end() ? std::nullopt : std::optional(present->second));
-        });
-        if (!changes.empty()) {
-            changed.emplace(topic, std::move(changes));
+        SettingsPlan plan =
+            plan_settings(copied.values, own, x_link.controls.services.config.values().topics,
+                          !x_link.settings.follows_log_start);
+        x_link.differences["topic " + topic] = std::move(plan.differences);
+        if (!plan.changes.empty()) {
+            changed.emplace(topic, std::move(plan.changes));
         }
     }
     if (changed.empty()) {

@@ -1,4 +1,4 @@
-// Reads the settings of topics at the source, and keeps those of the mirror topics equal to them.
+// Reads the settings of topics at the source, and lets those of the mirror topics follow.
 #pragma once
 
 #include "broker/link/copy/link_context.h"

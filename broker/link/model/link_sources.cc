@@ -17,7 +17,8 @@ void LinkSources::follow(const LinkRecords& links) {
         const LinkRecord before = std::exchange(at->second.record, record);
         if (is_new || before.settings != record.settings ||
             before.source_id() != record.source_id()) {
-            open(name, at->second);
+            at->second = {.record = record, .generation = ++x_generation};
+            x_openings.start(open(name, at->second), [](const Status& /*never*/) {});
             x_on_change(name);
         } else if (before.is_paused != record.is_paused) {
             x_on_change(name);
@@ -25,27 +26,23 @@ void LinkSources::follow(const LinkRecords& links) {
     }
 }
 
-void LinkSources::open(const std::string& name, Opened& link) {
-    link = {.record = link.record, .generation = ++x_generation};
-    const auto take = [this, name, generation = link.generation](Result<mirror::Source> source) {
-        const auto found = x_links.find(name);
-        if (found == x_links.end() || found->second.generation != generation) {
-            return;
-        }
-        if (!source) {
-            log_error("link", "the link {} cannot be used: {}", name, source.error().message);
-        }
-        found->second.source = std::move(source);
-        found->second.generation = ++x_generation;
-        x_on_change(name);
-    };
-    const Result<PlainSettings> plain = decrypt_secrets(x_config.in_force(), link.record.settings);
-    if (!plain) {
-        take(fail(plain.error()));
-        return;
+jobs::Job<> LinkSources::open(std::string name, Opened link) {
+    const Result<PlainSettings> plain = co_await x_access.decrypt(link.record.settings);
+    if (plain) {
+        link.source = co_await x_access.open(plain->values, link.record.source_id());
+    } else {
+        link.source = fail(plain.error());
     }
-    link.needs_old_secret = plain->needs_old_secret;
-    open_source(x_runtime, x_config, plain->values, link.record.source_id(), x_life.guard(take));
+    const auto found = x_links.find(name);
+    if (found != x_links.end() && found->second.generation == link.generation) {
+        if (!link.source) {
+            log_error("link", "the link {} cannot be used: {}", name, link.source.error().message);
+        }
+        found->second = {found->second.record, ++x_generation, link.source,
+                         plain && plain->needs_old_secret};
+        x_on_change(name);
+    }
+    co_return {};
 }
 
 }  // namespace millrace::broker::link

@@ -21,20 +21,20 @@ class LinkSources {
     // on_change gets the name of a link that is new, gone, paused, resumed or has another source.
     LinkSources(const runtime::Runtime& runtime, const settings::BrokerConfig& config,
                 std::function<void(const std::string&)> on_change)
-        : x_runtime(runtime), x_config(config), x_on_change(std::move(on_change)) {}
+        : x_access{runtime, config}, x_on_change(std::move(on_change)) {}
 
     void follow(const LinkRecords& links);
     const std::map<std::string, Opened>& all() const { return x_links; }
+    const SourceAccess& access() const { return x_access; }
 
  private:
-    void open(const std::string& name, Opened& link);
+    jobs::Job<> open(std::string name, Opened link);
 
-    runtime::Runtime x_runtime;
-    const settings::BrokerConfig& x_config;
+    SourceAccess x_access;
     std::function<void(const std::string&)> x_on_change;
     std::map<std::string, Opened> x_links;
     std::uint64_t x_generation = 0;
-    runtime::Life x_life;
+    jobs::Jobs x_openings;
 };
 
 }  // namespace millrace::broker::link

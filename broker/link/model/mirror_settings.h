@@ -24,6 +24,16 @@ MirrorSettings mirror_settings(
     const std::vector<kafka::DescribeConfigsResponse::Resource::Config>& source,
     const std::vector<api::ConfigEntry>& defaults);
 
+struct SettingsPlan {
+    api::ConfigChanges changes;
+    std::vector<std::string> differences;  // that stay
+};
+
+// What a client has set here stays, and the result is valid. If the link keeps what the source
+// deletes, no change makes the mirror delete more.
+SettingsPlan plan_settings(const api::ConfigChanges& source, settings::ConfigMap own,
+                           const settings::TopicSettings& defaults, bool keeps_records);
+
 // A topic is neither created nor promoted without its settings because of a passing failure. A
 // source that refuses them holds nothing up, and one that never answers does so for a while only.
 class SettingsWait {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include "broker/settings/password_encoder.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
+#include "lib/jobs/signal.h"
 #include "lib/kafka/client/ssl_properties.h"
 #include "lib/runtime/version.h"
 #include "lib/sasl/jvm_flags.h"
@@ -21,21 +23,23 @@ struct Prepared {
     std::optional<tls::Settings> tls = std::nullopt;
 };
 
-Result<Prepared> prepare_source(const runtime::Runtime& runtime,
-                                const settings::BrokerConfig& config, const SettingMap& plain) {
+auto submitter(const runtime::Runtime& runtime, runtime::ThreadGroup group = {}) {
+    return std::bind_front(&runtime::DiskPool::submit_to, &runtime.disk, group);
+}
+
+Result<Prepared> prepare_source(const SourceAccess& access, const SettingMap& plain) {
+    const runtime::Runtime& runtime = access.runtime;
     const LinkSettings link = TRY(read_link_settings(plain));
-    TRY(check_reaches_no_file(plain, config.values().link_keytab_dir));
-    const auto find = [&plain](std::string_view name) {
-        const auto found = plain.find(name);
-        return found == plain.end() ? std::nullopt : std::optional(found->second);
-    };
+    TRY(check_reaches_no_file(plain, access.config.values().link_keytab_dir));
+    const auto find = [&plain](std::string_view name) { return optional_value(plain, name); };
     Prepared prepared{
         {.bootstrap = link.source,
          .client = {.client_id = find("client.id").value_or("millrace-link"),
                     .software_version = std::string(runtime::version()),
                     .connect_timeout = std::min(link.request_timeout, kConnectTimeMax),
                     .request_timeout = link.request_timeout,
-                    .in_flight_max = kRequestsInFlightMax},
+                    .in_flight_max = kRequestsInFlightMax,
+                    .shared_input = std::make_shared<std::atomic<std::size_t>>()},
          .connections = link.connections,
          .bytes_per_second = link.bytes_per_second,
          .follows_log_start = link.follows_log_start}};
@@ -51,10 +55,21 @@ Result<Prepared> prepare_source(const runtime::Runtime& runtime,
         if (java::trim(find("sasl.jaas.config").value_or("")).empty()) {
             return fail(Errc::invalid_argument, "sasl.jaas.config: a link with SASL needs it");
         }
-        prepared.source.client.login = TRY(sasl::make_kafka_login(
-            runtime.loop, runtime.network, runtime.files,
-            java::trim(find("sasl.mechanism").value_or("GSSAPI")),
-            {.find = find, .jvm_flags = sasl::kafka_jvm_flags(), .sections = {}}));
+        kafka::ClientOptions& client = prepared.source.client;
+        const std::string mechanism(java::trim(find("sasl.mechanism").value_or("GSSAPI")));
+        if (mechanism == kIamMechanism) {
+            const bool is_verified = prepared.tls && prepared.tls->verify_server_name;
+            const sasl::JaasEntry entry = TRY(sasl::parse_jaas_entry(*find("sasl.jaas.config")));
+            client.login =
+                TRY(make_iam_login(runtime.loop, entry, is_verified ? access.aws : nullptr));
+            return prepared;
+        }
+        client.login =
+            TRY(sasl::make_kafka_login(runtime.loop, runtime.network, runtime.files, mechanism,
+                                       {.find = find, .jvm_flags = sasl::kafka_jvm_flags()}));
+        if (sasl::find_scram(mechanism) != nullptr) {
+            client.run_login_step = submitter(runtime, access.logins);
+        }
     } else if (!is("SSL") && !is("PLAINTEXT")) {
         return fail(Errc::invalid_argument,
                     "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
@@ -100,34 +115,30 @@ Result<PlainSettings> decrypt_secrets(const Config& config, SettingMap stored) {
     return plain;
 }
 
+jobs::Future<SettingMap> SourceAccess::encrypt(const SettingMap& plain) const {
+    return jobs::off_the_loop<SettingMap>(
+        submitter(runtime), std::bind_front(encrypt_secrets, config.in_force(), plain));
+}
+
+jobs::Future<PlainSettings> SourceAccess::decrypt(const SettingMap& stored) const {
+    return jobs::off_the_loop<PlainSettings>(
+        submitter(runtime), std::bind_front(decrypt_secrets, config.in_force(), stored));
+}
+
 // The authorities of the system are in files, which the loop must not wait for.
-void open_source(const runtime::Runtime& runtime, const settings::BrokerConfig& config,
-                 const SettingMap& plain, const std::string& cluster_id,
-                 const std::function<void(Result<mirror::Source>)>& then) {
-    Result<Prepared> prepared = prepare_source(runtime, config, plain);
-    if (!prepared) {
-        runtime.loop.post([then, error = prepared.error()] { then(fail(error)); });
-        return;
+jobs::Job<mirror::Source> SourceAccess::open(SettingMap plain, std::string cluster_id) const {
+    Prepared prepared = CO_TRY(prepare_source(*this, plain));
+    prepared.source.client.cluster_id = std::move(cluster_id);
+    if (prepared.tls) {
+        const auto load = [&files = runtime.files, settings = *prepared.tls] {
+            return tls::Context::load(files, settings);
+        };
+        const auto context =
+            CO_TRY(co_await jobs::off_the_loop<std::shared_ptr<const tls::Context>>(
+                submitter(runtime), load));
+        prepared.source.client.tls = std::make_shared<tls::ReloadingContext>("a link", context);
     }
-    prepared->source.client.cluster_id = cluster_id;
-    if (!prepared->tls) {
-        runtime.loop.post([then, source = std::move(prepared->source)] { then(source); });
-        return;
-    }
-    const auto context = std::make_shared<Result<std::shared_ptr<const tls::Context>>>();
-    runtime.disk.submit_to(
-        runtime::ThreadGroup{},
-        [context, &files = runtime.files, settings = *prepared->tls] {
-            *context = tls::Context::load(files, settings);
-        },
-        [context, then, source = std::move(prepared->source)]() mutable {
-            if (!*context) {
-                then(fail(context->error()));
-                return;
-            }
-            source.client.tls = std::make_shared<tls::ReloadingContext>("a link", **context);
-            then(std::move(source));
-        });
+    co_return prepared.source;
 }
 
 }  // namespace millrace::broker::link

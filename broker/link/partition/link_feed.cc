@@ -16,7 +16,7 @@ constexpr Duration kThrottleShownFor = 5s;
 // What the connections of one link ask for at one time, in all and each.
 constexpr std::int64_t kAskedBytesMax = 32 << 20;
 constexpr std::int64_t kResponseBytesMax = 8 << 20;
-constexpr std::int64_t kResponseBytesMin = 1 << 20;
+constexpr std::int64_t kResponseBytesMin = 64 << 10;
 constexpr std::int64_t kLimitedResponseBytesMin = 4 << 10;
 constexpr double kLimitedResponseSeconds = 0.25;
 
