@@ -123,7 +123,7 @@ def go_back_after_commit(there, back):
         return sum(kept.encode() in b"".join(old.batches(place, ("broker", number))) for number in range(len(old.brokers)))
 
     there.wait(lambda: replicas_with_value() == 0, "the old primary has compacted the topic")
-    back.create("table", "--reverse")
+    back.create("table", "--reverse", "--set-aside-tail")
     back.wait(lambda: back.partition(place) and old.batches(place)[-1:] == new.batches(place)[-1:], "the old primary has caught up")
     checks.equal("each of its replicas has the value again", replicas_with_value(), len(old.brokers))
 
@@ -139,7 +139,7 @@ def go_back_late(there, back):
     new.send(place, [("deleted", None)])
     there.wait(lambda: new.write(place, "filler") and all(key == "key" for _, key, _ in new.records(place)), "the tombstone is gone")
     old.write(place, "tail")
-    back.create("late", "--reverse")
+    back.create("late", "--reverse", "--set-aside-tail")
     back.wait(lambda: back.partition(place).get("is_stopped") or old.batches(place)[-1:] == new.batches(place)[-1:], "the copy has begun")
     checks.check("the way back stops at the removed tombstone", "--copy-anew" in back.partition(place)["problem"], back.partition(place))
 

@@ -13,7 +13,7 @@ import time
 from harness.clients.aged_clients import ACCEPT, ClassicMember, Worker
 from harness.clients.aged_router import CONTROLLER, encode_batch
 from harness.kafka_messages import values_of
-from harness.kafka_servers import Checks
+from harness.kafka_servers import WITH_FEATURES, Checks
 from harness.scenarios.aged_ledger import Ledger
 from harness.servers.kraft import kafka_4_jars
 from harness.servers.link_sites import Link
@@ -22,7 +22,6 @@ from harness.zk_servers import SKIPPED
 
 checks = Checks("link_positions")
 PLACE, GROUP_RESOURCE, LOCK = "t-0", 32, "share.record.lock.duration.ms"
-QUEUES = [f"share.coordinator.state.topic.{name}=1" for name in ("num.partitions", "replication.factor", "min.isr")]
 
 
 class Sites:
@@ -32,7 +31,7 @@ class Sites:
         self.stack, self.binaries, self.folder = stack, binaries, folder
 
     def site(self, name, count=1, settings=()):
-        return millrace_site(self.stack, self.binaries, self.folder / name, count, [*QUEUES, *settings]).start()
+        return millrace_site(self.stack, self.binaries, self.folder / name, count, [*WITH_FEATURES, *settings]).start()
 
     def begin(self, east=None, west=None, partitions=1):
         east, west = east or self.site("east"), west or self.site("west")
@@ -147,7 +146,7 @@ def queue_moves(sites, source=None):
 
 
 def from_kafka(sites):
-    queue_moves(sites, kraft_site(sites.stack, kafka_4_jars(), sites.folder / "kafka", settings=QUEUES).start())
+    queue_moves(sites, kraft_site(sites.stack, kafka_4_jars(), sites.folder / "kafka", settings=WITH_FEATURES).start())
 
 
 def cut_lowers_all(sites):

@@ -358,7 +358,7 @@ def reversal(rig):
     second.write(plain, "new")
     refusal = back.create(".*", status=1)
     rig.checks.check("the way back needs --reverse", "--reverse" in refusal, refusal)
-    back.create(".*", "--reverse")
+    back.create(".*", "--reverse", "--set-aside-tail")
     back.await_copy(plain)
     back.wait(lambda: back.topic("compacted")["lag_records"] == 0, "the compacted topic is copied")
     rig.checks.check("what the second site never got is set aside", stray_files(first, plain, b"tail"))
