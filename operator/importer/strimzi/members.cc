@@ -20,7 +20,7 @@ using nlohmann::json;
 
 // Older topic operators created a KafkaTopic for each topic, including these.
 bool is_kept_by_servers(std::string_view topic) {
-    return topic == "__consumer_offsets" || topic == "__transaction_state" ||
+    return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "_schemas" ||
            starts_with_any(topic, {"__strimzi", "strimzi.cruisecontrol.", "__share_group_state",
                                    "__remote_log_metadata", "__cluster_metadata"});
 }

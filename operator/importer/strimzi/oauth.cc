@@ -7,7 +7,6 @@
 
 #include "lib/base/text.h"
 #include "lib/sasl/jaas.h"
-#include "operator/kube/json_text.h"
 
 namespace millrace::kube_operator::strimzi {
 namespace {

@@ -195,6 +195,16 @@ TEST_CASE("templates of hosts and ports give the addresses that they gave in Str
         Catch::Contains("write it as 9100 + {nodeId}"));
 }
 
+TEST_CASE("a public CA needs no Secret, and the topic of a schema registry is never deleted") {
+    const Imported result(
+        kafka("replicas: 1, listeners: [{name: a, port: 9092, authentication: {type: oauth, "
+              "validIssuerUri: 'https://a', jwksEndpointUri: 'https://a'}}]") +
+        "\n---\n{apiVersion: kafka.strimzi.io/v1beta2, kind: KafkaTopic, spec: {topicName: _schemas},"
+        " metadata: {name: schemas, labels: {strimzi.io/cluster: demo}}}\n");
+    REQUIRE_FALSE(result.notes.contains("trustedCertificate"));
+    REQUIRE(result.at("KafkaTopic schemas", "/spec/deletionPolicy") == "Retain");
+}
+
 TEST_CASE("a listener is left out if it would accept other users than in Strimzi") {
     constexpr std::string_view kOAuth =
         "type: oauth, validIssuerUri: 'https://a', jwksEndpointUri: ";
