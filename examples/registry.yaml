@@ -34,7 +34,7 @@ spec:
   clusterRef: {name: demo}
   partitions: 1
 ---
-# The rights on a subject are those on its topic. Readers of orders also fetch the subject money.
+# The rights on a subject are those on its topic. Readers of a schema may read its references too.
 apiVersion: millrace.dev/v1alpha1
 kind: KafkaUser
 metadata:
@@ -45,7 +45,6 @@ spec:
   authorization:
     acls:
     - {resource: {type: topic, name: orders}, operations: [Read, Write]}
-    - {resource: {type: topic, name: money}, operations: [Describe]}
 ---
 apiVersion: millrace.dev/v1alpha1
 kind: KafkaSchema

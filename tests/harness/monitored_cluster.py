@@ -19,22 +19,25 @@ WITHOUT_SERIES = {"MillraceSegmentDamaged", "MillraceResourceNotReady", "Millrac
 OF_LINKS = "millrace_broker_link_"
 # Nor has it a bucket. tier_views.py checks the expressions that match this.
 OF_TIER = re.compile("millrace_broker_tier_|brokertopicmetrics_(build)?remote")
+# Nor a registry. operator_registry.py checks the expressions that match this.
+OF_REGISTRY = re.compile('millrace_registry_|kind="Registry"')
 # backup_views.py checks the expressions that have this prefix.
 OF_BACKUP, OF_ENSEMBLE_BACKUP = "millrace_backup_", "millrace_coordinator_backup_"
 
 
-def job_of(monitor, pods):
-    """The scrape job that the Prometheus Operator makes of a PodMonitor, with the discovery of pods done here."""
-    endpoint, = monitor["spec"]["podMetricsEndpoints"]
+def job_of(monitor, endpoint, pods):
+    """The scrape job that the Prometheus Operator makes of a PodMonitor's endpoint, with the discovery of pods done here."""
     targets = []
     for pod in pods:
         meta = pod["metadata"]
-        if monitor["spec"]["selector"]["matchLabels"].items() <= meta["labels"].items():
-            port, = (port["containerPort"] for port in pod["spec"]["containers"][0]["ports"] if port["name"] == endpoint["port"])
-            labels = {"__meta_kubernetes_pod_label_" + re.sub(r"\W", "_", name): value for name, value in meta["labels"].items()}
+        ports = [port["containerPort"] for port in pod["spec"]["containers"][0].get("ports", []) if port["name"] == endpoint["port"]]
+        if ports and monitor["spec"]["selector"]["matchLabels"].items() <= meta["labels"].items():
+            labels = {f"__meta_kubernetes_pod_{part}_" + re.sub(r"\W", "_", name): value
+                      for part in ("label", "annotation") for name, value in meta.get(part + "s", {}).items()}
             labels |= {"__meta_kubernetes_pod_name": meta["name"], "pod": meta["name"], "namespace": meta["namespace"]}
-            targets.append({"targets": [f"{pod['status']['podIP']}:{port}"], "labels": labels})
-    return {"job_name": monitor["metadata"]["name"], "static_configs": targets,
+            targets.append({"targets": [f"{pod['status']['podIP']}:{ports[0]}"], "labels": labels})
+    return {"job_name": f"{monitor['metadata']['name']}/{endpoint['port']}", "static_configs": targets,
+            "tls_config": {"insecure_skip_verify": endpoint.get("tlsConfig", {}).get("insecureSkipVerify", False)},
             "relabel_configs": [{key.replace("Label", "_label"): value for key, value in rule.items()} for rule in endpoint["relabelings"]]}
 
 
@@ -69,7 +72,7 @@ class Monitored:
         own["metadata"] |= {"name": "operator", "namespace": "ops"}
         own["spec"]["containers"][0]["ports"][0]["containerPort"] = self.port
         pods = [*self.cluster.items("pods"), {**own, "status": {"podIP": "127.0.0.1"}}]
-        return [job_of(monitor, pods) for monitor in self.chart["PodMonitor"]]
+        return [job_of(one, endpoint, pods) for one in self.chart["PodMonitor"] for endpoint in one["spec"]["podMetricsEndpoints"]]
 
     def load(self):
         """Work for every role: records, a commit, an error, a changed setting."""
@@ -81,7 +84,7 @@ class Monitored:
     def check(self, prometheus):
         empty = {query for board in BOARDS.values() for query in queries_of(board)}
         empty |= {"sum(up) == 7", *(series for rule in self.rules if rule["alert"] not in WITHOUT_SERIES for series in series_of(rule))}
-        empty = {query for query in empty if not OF_TIER.search(query)
+        empty = {query for query in empty if not OF_TIER.search(query) and not OF_REGISTRY.search(query)
                  and not any(prefix in query for prefix in (OF_LINKS, OF_BACKUP, OF_ENSEMBLE_BACKUP))}
         print(f"{len(empty)} expressions")
 

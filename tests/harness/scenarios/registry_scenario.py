@@ -27,7 +27,8 @@ class RegistryScenario:
         self.space, self.name, self.run, self.producer, self.patience = space, name, run, producer, patience
 
     def steps(self):
-        return [("apply", self.apply), ("logins", self.check_logins), ("console", self.decode), ("stop", self.stop), ("start", self.start)]
+        return [("apply", self.apply), ("logins", self.check_logins), ("console", self.decode), ("certificates", self.use_certificates),
+                ("stop", self.stop), ("start", self.start)]
 
     def wait(self, what, holds):
         return eventually(holds, self.patience, 0.2, what=what, ignore=(OSError, http.client.HTTPException))
@@ -53,8 +54,9 @@ class RegistryScenario:
     def secret(self, name, entry):
         return base64.b64decode(self.space.get("secret", name)["data"][entry]).decode()
 
-    def ask(self, pod, path, login, body=None):
-        """Calls a pod under the name of its Service, which does not resolve on this machine. Returns the status and the text."""
+    def ask(self, pod, path, login, body=None, *, key=None):
+        """Calls a pod under the name of its Service, which does not resolve on this machine. Returns the status and the text.
+        key is a KafkaUser whose certificate is presented."""
         is_registry = pod in REPLICAS
         host, port = (f"demo-registry.{self.name}.svc", 8081) if is_registry else (pod, 8080)
         address = (self.space.get("pod", pod) or {}).get("status", {}).get("podIP")
@@ -62,21 +64,30 @@ class RegistryScenario:
             raise ConnectionRefusedError(f"{pod} has no address")
         headers = {"Content-Type": "application/json"}
         if login:
-            headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
+            headers["Authorization"] = login if login.startswith("Bearer ") else "Basic " + base64.b64encode(login.encode()).decode()
         with contextlib.closing(http.client.HTTPConnection(host, port)) as connection:
             connection.sock = socket.create_connection((address, port), 40)
             trusted = self.secret("demo-cluster-ca-cert", "ca.crt") if is_registry else self.secret("web", "tls.crt")
-            connection.sock = ssl.create_default_context(cadata=trusted).wrap_socket(connection.sock, server_hostname=host)
+            context = ssl.create_default_context(cadata=trusted)
+            if key:
+                with tempfile.NamedTemporaryFile("w", encoding="ascii") as file:
+                    print(self.secret(key, "user.key"), self.secret(key, "user.crt"), sep="\n", file=file, flush=True)
+                    context.load_cert_chain(file.name)
+            connection.sock = context.wrap_socket(connection.sock, server_hostname=host)
             connection.request("POST" if body else "GET", path, body and json.dumps(body), headers)
             answer = connection.getresponse()
             return answer.status, answer.read().decode()
 
-    def apply(self):
+    def create_console_secrets(self):
         with tempfile.TemporaryDirectory() as folder:
             subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=web", "-keyout", "key", "-out", "crt",
-                            "-addext", "subjectAltName=DNS:demo-console"], cwd=folder, check=True, capture_output=True)
+                            "-addext", "subjectAltName=DNS:demo-console,DNS:schemas.example.org"],
+                           cwd=folder, check=True, capture_output=True)
             self.space.kubectl("create", "secret", "tls", "web", f"--key={folder}/key", f"--cert={folder}/crt")
         self.space.kubectl("create", "secret", "generic", "viewers", f"--from-literal=logins={VIEWER}")
+
+    def apply(self):
+        self.create_console_secrets()
         self.space.kubectl("apply", "-f", EXAMPLE)
         self.space.patch("kcl", "demo", {"spec": {"console": {"service": {"loginSecretName": "viewers", "tlsSecretName": "web"}}}})
         self.wait_serving()
@@ -108,6 +119,37 @@ class RegistryScenario:
     def wait_decoded(self):
         """Only the referenced schema has the name cents."""
         self.wait("the console decodes the record", lambda: "cents" in self.ask("demo-console", "/api/records?topic=orders", VIEWER)[1])
+
+    def shake_hands(self, host, trusted):
+        with socket.create_connection((self.space.get("pod", REPLICAS[0])["status"]["podIP"], 8081), 40) as connection:
+            ssl.create_default_context(cadata=trusted).wrap_socket(connection, server_hostname=host).close()
+
+    def add_key_user(self):
+        rights = {"acls": [{"resource": {"type": "topic", "name": "orders"}, "operations": ["Read", "Write"]}]}
+        self.space.kubectl("apply", "-f", "-", text_in=json.dumps({
+            "apiVersion": "millrace.dev/v1alpha1", "kind": "KafkaUser", "metadata": {"name": "till"},
+            "spec": {"clusterRef": {"name": "demo"}, "authentication": {"type": "tls"}, "authorization": rights}}))
+        self.wait_reason("kafkausers", "till", "Ready")
+
+    def use_certificates(self):
+        """A certificate whose Secret is missing restarts nothing. Then each replica registers for a caller with a certificate."""
+        self.add_key_user()
+        before = self.uids("pods")
+        self.space.patch("kcl", "demo", {"spec": {"registry": {"certificate": {"secretName": "mistyped"}}}})
+        self.wait_reason("kcl", "demo", "RegistryStarting", "Registry")
+        self.wait_reason("kcl", "demo", "Serving")
+        assert self.uids("pods") == before and self.ask(REPLICAS[0], "/subjects", None, key="till")[0] == 401
+        self.space.patch("kcl", "demo", {"spec": {"registry": {
+            "certificate": {"secretName": "web"}, "clientCertificates": True, "alternativeNames": ["other.example.org"]}}})
+        self.wait_serving()
+        self.shake_hands("schemas.example.org", self.secret("web", "tls.crt"))
+        self.shake_hands("other.example.org", self.secret("demo-cluster-ca-cert", "ca.crt"))
+        for pod, kind in zip(REPLICAS, ("float", "double"), strict=True):
+            schema = {"schema": json.dumps(kind)}
+            assert self.ask(pod, "/subjects/money/versions", None, schema, key="till")[0] == 403
+            answer = self.ask(pod, "/subjects/orders-key/versions", None, schema, key="till")
+            assert answer[0] == 200, answer
+            assert "millrace_registry_ready 1" in self.ask(pod, "/metrics", None)[1]
 
     def uids(self, *kinds):
         return {one["metadata"]["uid"] for kind in kinds for one in self.space.items(kind)}

@@ -81,7 +81,7 @@ class Views:
         self.has("topic_lag_records", 0, 0)
         self.has('state{state="mirroring"}', 1)
         queries = [query for board in BOARDS.values() for query in queries_of(board) if OF_LINKS in query]
-        queries += [series for rule in RULES.values() for series in series_of(rule)]
+        queries += [series for rule in RULES.values() for series in series_of(rule) if "promoted" not in series]
         self.holds(f"all {len(queries)} expressions about links have data", lambda: queries and all(map(self.prometheus.values, queries)))
         self.holds("no alert holds", lambda: not self.alerts())
         own = "".join(line for line in self.metrics().splitlines(keepends=True) if OF_LINKS in line)

@@ -3,7 +3,7 @@
 
 Usage: operator_links.py BIN PART. The part "sites" runs docs/kubernetes/links.md. The part "life" takes a link with a client certificate
 through refusals, a lost password encoder, a stopped partition, the cut-over of single topics and its deletion.
-The part "up" starts a link with `millrace up`.
+The part "git" has the accidents of two sites that are kept in Git. The part "up" starts a link with `millrace up`.
 """
 import itertools
 import json
@@ -14,9 +14,10 @@ import subprocess
 import sys
 import tempfile
 
-from harness.cluster_life import READY_SECONDS
+from harness.cluster_life import READY_SECONDS, is_ready
 from harness.operator_cluster import run_steps
 from harness.scenarios.link_scenario import LinkScenario
+from harness.waiting import eventually
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 
@@ -135,6 +136,97 @@ class Life(LocalSites):
         assert "PRIVATE KEY" not in log
 
 
+class Git(Life):
+    def steps(self):
+        return [(step.__name__, step) for step in (self.create, self.schemas, self.collision, self.deletion, self.trial)]
+
+    def change(self, reason, **spec):
+        self.patch("default", "clk/old", **spec)
+        return self.says("clk/old", reason)
+
+    def topic(self, name, text, site="old"):
+        self.cluster.apply(resource("KafkaTopic", f"{site}-{name}", clusterRef={"name": site}, topicName=name, partitions=1))
+        self.says(f"ktp/{site}-{name}", "InSync")
+        self.kcat(site, "-P", "-t", name, text_in=text)
+
+    def has(self, name):
+        return f'"{name}"' in self.kcat("new", "-L")
+
+    def wait_copy(self, name, *values):
+        eventually(lambda: self.has(name) and tuple(self.kcat("new", "-C", "-e", "-t", name).split()) == values, READY_SECONDS, 0.3,
+                   what=f"{name} has {values}", ignore=(AssertionError,))
+
+    def secret(self, name, entries):
+        self.cluster.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": entries})
+
+    def create(self):
+        """The source's CA is the last one of a bundle that is too large for a string of Kafka's older requests."""
+        login = {"type": "scram-sha-512"}
+        listeners = [{"name": "open", "port": 9092}, {"name": "tls", "port": 9093, "tls": True, "authentication": login}]
+        source = {"bootstrapServers": "old-bootstrap.default.svc:9093", "tls": {},
+                  "authentication": login | {"username": "link", "secretName": "link"}}
+        self.cluster.apply(self.link_resource(source=source, topics="[a-d]", excludeTopics="d"),
+                           resource("CoordinatorEnsemble", "zoo", members=1), *small_cluster("new", registry={"replicas": 1}),
+                           *small_cluster("old", listeners=listeners, registry={"replicas": 1}),
+                           resource("KafkaUser", "link", clusterRef={"name": "old"}, authentication=login))
+        for name in "abcd":
+            self.topic(name, "first")
+        self.wait(lambda: "certificate" in str(self.get("default", "clk/old")["status"]), "the public CAs do not cover the source")
+        others = self.entry("default", "old-clients-ca-cert", "ca.crt") * 200
+        self.secret("bundle", {"ca.crt": others + self.entry("default", "old-cluster-ca-cert", "ca.crt")})
+        self.change("Mirroring", source={"tls": {"trustedCertificate": {"secretName": "bundle"}}})
+        self.wait_copy("a", "first")
+        self.topic("d", "local", "new")
+
+    def schemas(self):
+        """The second site declares them first, and in another order."""
+        for site, names, reason in (("new", ("long", "int"), "WaitingForLink"), ("old", ("int", "long"), "Registered")):
+            for name in names:
+                self.cluster.apply(resource("KafkaSchema", f"{site}-{name}", clusterRef={"name": site}, subject=name, text=f'"{name}"'))
+                self.says(f"kafkaschema/{site}-{name}", reason)
+        assert [self.says(f"kafkaschema/new-{name}", "Registered")["id"] for name in ("int", "long")] == [1, 2]
+
+    def collision(self):
+        """The password changes while the spec is refused because of one topic."""
+        self.change("LinkRefused", excludeTopics=None)
+        self.wait(lambda: self.says("clk/old", "LinkRefused")["settingsVersion"].endswith("-partly"), "the rest is applied")
+        before = self.says("clk/old", "LinkRefused")["settingsVersion"]
+        self.cluster.kubectl("delete", "secret", "link")
+        self.wait(lambda: self.says("clk/old", "LinkRefused")["settingsVersion"] != before, "the link has the new password")
+        self.cluster.kubectl("delete", "pod", "old-old-0")
+        self.wait(lambda: is_ready(self.cluster.get("pod", "old-old-0") or {"status": {}, "metadata": {}}), "the source runs again")
+        self.says("kcl/old", "Serving")
+        self.kcat("old", "-P", "-t", "a", text_in="second")
+        self.wait_copy("a", "first", "second")
+        self.change("Mirroring", excludeTopics="d")
+
+    def deletion(self):
+        self.cluster.apply(resource("KafkaTopic", "new-b", clusterRef={"name": "new"}, topicName="b"))
+        self.says("ktp/new-b", "Mirrored")
+        self.cluster.kubectl("delete", "ktp/old-b")
+        self.says("ktp/new-b", "PartitionsStopped")
+        self.change("Mirroring", onSourceDeletion="Delete")
+        self.wait(lambda: not self.has("b"), "the copy is deleted")
+        self.topic("b", "anew")
+        self.wait_copy("b", "anew")
+        self.says("ktp/new-b", "Mirrored")
+        self.change("Mirroring", onSourceDeletion="Detach")
+        self.cluster.kubectl("delete", "ktp/old-c")
+        self.wait(lambda: self.says("clk/old", "Mirroring")["writableTopics"] == 1, "the copy is detached")
+        self.kcat("new", "-P", "-t", "c", text_in="here")
+        self.wait_copy("c", "first", "here")
+
+    def trial(self):
+        self.change("FailedOver", state="FailedOver")
+        self.kcat("new", "-P", "-t", "a", text_in="trial")
+        self.kcat("old", "-P", "-t", "a", text_in="third")
+        refusal = str(self.change("LinkRefused", state="Mirroring", attach=[{"topics": "a"}]))
+        assert "set aside 1 offset" in refusal and "setAsideTail" in refusal, refusal
+        self.wait_copy("a", "first", "second", "trial")
+        assert self.change("Mirroring", attach=[{"topics": "a,b,_schemas", "setAsideTail": True}])["attached"] == ["a,b,_schemas"]
+        self.wait_copy("a", "first", "second", "third")
+
+
 def up():
     """`millrace up` waits for a link as it does for every other resource."""
     link = resource("ClusterLink", "old", clusterRef={"name": "new"}, topics="a",
@@ -156,4 +248,5 @@ def up():
 if __name__ == "__main__" and sys.argv[2] == "up":
     up()
 elif __name__ == "__main__":
-    run_steps(BIN / "millrace-operator", [], lambda *both: {"sites": LocalSites, "life": Life}[sys.argv[2]](*both).steps())
+    scenario = {"sites": LocalSites, "life": Life, "git": Git}[sys.argv[2]]
+    run_steps(BIN / "millrace-operator", [], lambda *both: scenario(*both).steps())

@@ -31,7 +31,8 @@ class Recovery:
         self.apply("CoordinatorEnsemble", "zoo", members=1, keepRunning=True)
 
     def steps(self):
-        steps = (self.same_name, self.own_chroot, self.lost_bucket, self.new_key, self.typo, self.azure, self.set_aside)
+        steps = (self.same_name, self.own_chroot, self.lost_bucket, self.new_key, self.typo, self.azure, self.set_aside,
+                 self.skip_damaged, self.without_key)
         return [(step.__name__, step) for step in steps if step.__name__ in sys.argv[2:] or not sys.argv[2:]]
 
     def apply(self, kind, name, **spec):
@@ -146,6 +147,43 @@ class Recovery:
         self.wait_healthy("own")
         assert self.kcat("own", "-C", "-e", "-t", "orders") == "first\n"
         self.delete("own")
+
+    def restore_with(self, name, source, field, **spec):
+        """The restore fails and names the field, with which it then succeeds."""
+        self.delete(name)
+        self.create(name, restoreFrom=source, **spec)
+        assert f"spec.restoreFrom.{field}" in self.told(name, "Stalled", "RestoreFailed"), self.status(name)
+        self.change(name, restoreFrom={field: True})
+        self.wait_healthy(name)
+
+    def skip_damaged(self):
+        self.create("damaged")
+        source = {"clusterId": self.fill("damaged", "orders")}
+        self.kcat("damaged", "-P", "-t", "logs", text_in="doomed record\n")
+        self.stop("damaged")
+        files = [file for file in (self.folder / "damaged").rglob("*") if file.is_file() and b"doomed record" in file.read_bytes()]
+        assert files
+        for file in files:
+            file.write_bytes(file.read_bytes().replace(b"doomed record", b"broken record"))
+        self.restore_with("damaged", source, "skipDamaged")
+        assert [self.kcat("damaged", "-C", "-e", "-t", topic) for topic in ("orders", "logs")] == ["first\n", ""]
+        assert "offsets 0 to 0 of logs-0" in " ".join(self.status("damaged")["restore"]["report"]), self.status("damaged")
+        self.delete("damaged")
+
+    def without_key(self):
+        def users(*words):
+            return subprocess.check_output([BIN / "kafka-configs.sh", "--bootstrap-server", self.cluster.bootstrap("keyless"),
+                                            "--entity-type=users", *words], text=True)
+
+        self.create("keyless")
+        source = {"clusterId": self.fill("keyless", "orders")}
+        users("--alter", "--entity-name=ann", "--add-config=SCRAM-SHA-512=[password=secret]")
+        wait(lambda: "ann" in users("--describe"), "the user exists")
+        self.stop("keyless")
+        self.secret("another", key="this is not the key of the backup")
+        self.restore_with("keyless", source, "withoutKey", backup={"key": {"secretName": "another"}})
+        assert self.kcat("keyless", "-C", "-e", "-t", "orders") == "first\n" and "ann" not in users("--describe")
+        self.delete("keyless")
 
     def lost_bucket(self):
         self.create("lost")

@@ -18,11 +18,15 @@ DESIRED, SERVING, LISTED, NOT_READY, EXPIRY = ("millrace_operator_" + name for n
     "nodes_desired", "nodes_serving", "namespace_ready", "resource_not_ready", "certificate_expiry_timestamp_seconds"))
 TIER_LAG, READ_ERRORS = "millrace_broker_tier_max_lag_segments", "kafka_server_brokertopicmetrics_remotefetcherrors_total"
 AGE, AGE_UNKNOWN, INTERVAL = ("millrace_backup_" + name for name in ("age_seconds", "age_unknown", "interval_seconds"))
+LATE, REQUESTS = "millrace_broker_link_topic_late_records", "millrace_registry_requests_total"
 DAY = 86400
 # Alert: (role, {metric: healthy value}, {metric: faulty value}). "0+5" starts at 0 and grows by 5 a minute.
 CASES = {
     "ClusterDown": ("operator", {DESIRED: 3, SERVING: 3}, {SERVING: 0}),
     "EnsembleDown": ("operator", {DESIRED: 3, SERVING: 3}, {SERVING: 0}),
+    "RegistryDown": ("operator", {DESIRED: 2, SERVING: 2}, {SERVING: 0}),
+    "RegistryTopicUnsafe": ("registry", {"millrace_registry_topic_healthy": 1}, {"millrace_registry_topic_healthy": 0}),
+    "RegistryFails": ("registry", {"millrace_registry_writer_missing": 0, REQUESTS: 3}, {REQUESTS: "0+1"}),
     "NodesMissing": ("operator", {DESIRED: 3, SERVING: 3}, {SERVING: 2}),
     "NamespaceUnread": ("operator", {LISTED: 1}, {LISTED: 0}),
     "CertificateExpiring": ("operator", {EXPIRY: 15 * DAY}, {EXPIRY: 13 * DAY}),
@@ -61,6 +65,7 @@ CASES = {
         ("LinkLagUnknown", "millrace_broker_link_lag_unknown", 0, 1),
         ("LinkStopped", "millrace_broker_link_stopped_partitions", 0, 1),
         ("LinkCopyingFails", "millrace_broker_link_problems", 0, 1),
+        ("LinkWritesAtSource", LATE, 0, 1),
         ("UploadsBehind", TIER_LAG, 2, 3),
         ("BucketFails", "millrace_broker_tier_problem_partitions", 0, 1),
         ("ClockDoubted", "millrace_broker_clock_doubted", 0, 1),
@@ -76,15 +81,16 @@ CASES = {
 OF_PARTITION = 'consumergroup="g",topic="t",partition="0"'
 LABELS = {NOT_READY: 'kind="KafkaUser"', "kafka_consumergroup_members": 'consumergroup="g"',
           "kafka_consumergroup_lag": OF_PARTITION, "kafka_consumergroup_current_offset": OF_PARTITION,
-          TIER_LAG: 'topic="t"', READ_ERRORS: 'topic="t"'}
+          TIER_LAG: 'topic="t"', READ_ERRORS: 'topic="t"', LATE: 'state="promoted"', REQUESTS: 'status="503"'}
 
 
 # These also hold when a weightier alert of the same series does.
-IMPLIED = {"NodesMissing": 3, "CertificateExpiring": 2}
+IMPLIED = {"NodesMissing": 4, "CertificateExpiring": 2}
 
 
 def labels_of(alert, metric):
-    kind = {"ClusterDown": 'kind="KafkaCluster"', "EnsembleDown": 'kind="CoordinatorEnsemble"'}.get(alert, LABELS.get(metric, ""))
+    kind = {"ClusterDown": 'kind="KafkaCluster"', "EnsembleDown": 'kind="CoordinatorEnsemble"',
+            "RegistryDown": 'kind="Registry"'}.get(alert, LABELS.get(metric, ""))
     return f'resource_name="{alert}",watched_namespace="{alert}",{kind}' if metric.startswith("millrace_operator_") else kind
 
 
