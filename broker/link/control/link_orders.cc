@@ -36,14 +36,16 @@ std::unexpected<Error> refuse_order(std::string why) {
     return fail(Errc::invalid_argument, std::move(why));
 }
 
-// The topics of the link among these. The schemas that came unasked leave with the last mirror.
+// The topics of the link among these. The schemas that came unasked leave with the last mirror,
+// unless that is only rescued from a stop.
 std::vector<MirrorTopic> chosen_topics(const LinkContext& link, const std::set<std::string>& names,
                                        bool is_cut_over) {
     std::vector<MirrorTopic> topics = link.topics();
     const bool are_last = is_cut_over && std::ranges::all_of(topics, [&](const MirrorTopic& topic) {
-                              return names.contains(topic.name) ||
-                                     topic.record->phase >= Phase::stopping ||
-                                     link.settings.implies_topic(topic.name);
+                              return names.contains(topic.name)
+                                         ? !link.facts_of(topic).first_stop(*topic.record)
+                                         : topic.record->phase >= Phase::stopping ||
+                                               link.settings.implies_topic(topic.name);
                           });
     std::erase_if(topics, [&](const MirrorTopic& topic) {
         return !names.contains(topic.name) && !(are_last && topic.record->fetches());

@@ -48,6 +48,14 @@ TEST_CASE_METHOD(OneLink, "A link and its topics have a state and a lag") {
     REQUIRE(value(R"(topic_lag_seconds{link="old",topic="b"})") == "0");
 }
 
+TEST_CASE_METHOD(OneLink, "Writes at the source after a promotion are a metric while known") {
+    const std::string series = R"(topic_late_records{link="old",topic="a",state="promoted"})";
+    link.topics[0].state = "promoted";
+    REQUIRE(value(series) == "absent");
+    link.topics[0].late_records = 3;
+    REQUIRE(value(series) == "3");
+}
+
 TEST_CASE_METHOD(OneLink, "An unknown lag of a link has no sample, and a gauge says so") {
     link.lag_records = link.topics[0].lag_records = GENERATE(-1, 70);
     link.lag_ms = link.topics[0].lag_ms = -1;

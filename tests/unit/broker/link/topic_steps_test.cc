@@ -183,6 +183,32 @@ TEST_CASE("A later cut replaces an earlier one, and is forgotten when all replic
     REQUIRE(routine_step(topic.record, topic.facts()).value().past_cuts.empty());
 }
 
+TEST_CASE("An attachment cuts no log unless it may set a tail aside") {
+    const Reported topic;
+    const Attachment found{.is_reversal = true,
+                           .cut_overs = {{0, {20, 4}}, {1, {20, 4}}},
+                           .partitions = {{0, {20, 30, 10}}, {1, {15, 30, 15}}}};
+    const MirrorRecord cutting = attached({}, topic.facts(), found, true);
+    REQUIRE(cutting.rewinds == std::map<std::int32_t, mirror::Rewind>{{0, {20, 4}}, {1, {15}}});
+    REQUIRE(cutting.unconfirmed_cuts == std::set{1});
+    REQUIRE(attached({}, topic.facts(), found, false).rewinds.at(0) ==
+            mirror::Rewind{INT64_MAX - 1});
+}
+
+TEST_CASE("The record of a compacted topic knows its age to a quarter of delete.retention.ms") {
+    Reported topic;
+    TopicFacts facts = topic.facts();
+    facts.is_compacted = true;
+    facts.delete_retention_ms = 40'000;
+    facts.now_millis = 1010;
+    topic.record = routine_step(topic.record, facts).value();
+    REQUIRE(topic.record.behind_since == 1000);
+    facts.now_millis += 10'000;
+    REQUIRE_FALSE(routine_step(topic.record, facts));
+    ++facts.now_millis;
+    REQUIRE(routine_step(topic.record, facts).value().behind_since == 11'001);
+}
+
 TEST_CASE("Only a change of a log that fails can be called off") {
     Reported topic;
     topic.record.phase = Phase::rewinding;

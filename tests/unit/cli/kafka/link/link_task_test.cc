@@ -73,6 +73,8 @@ TEST_CASE("A wrong line of the link command says what to change") {
         {"create old --source a:1 --topics t --rate 0", "allowed are 1"},
         {"failover old --topics=", "takes a regular expression"},
         {"pause old --topic t", "--topic cannot be used with pause"},
+        {"attach old", "--topics is needed"},
+        {"detach old", "--topics is needed"},
         {"status --timeout 3", "needs --wait"},
     }));
     REQUIRE_THAT(refusal_of(line), Catch::Contains(advice));

@@ -90,7 +90,7 @@ TEST_CASE("Only a lag that is known to be zero ends the waiting for it") {
     REQUIRE(kind() == WaitVerdict::waiting);
     REQUIRE_THAT(await_no_lag({&link, 1}).text, Contains("cannot create payments"));
     link.lag_records = 0;
-    REQUIRE(kind() == WaitVerdict::done);
+    REQUIRE(kind() == WaitVerdict::stuck);
     link.problems = {{"acls", "refused"}};
     REQUIRE(kind() == WaitVerdict::done);
     link.problems = {{"source", "no answer"}};

@@ -1,0 +1,287 @@
+#!/usr/bin/env python3
+"""Topics join and leave links between Millrace clusters: attach, detach, updates, restored sites, the schemas, and the check.
+
+Usage: link_attach.py BIN [PART...]
+"""
+import re
+import subprocess
+import sys
+import urllib.request
+
+from harness.clients.aged_router import CONTROLLER
+from harness.kafka_tls import add_listeners
+from harness.sasl_cluster import client_file, jaas, mechanism_line
+from harness.servers.rig import run_parts
+from harness.servers.sites import COMPACTED, EARLIEST, TOPIC
+
+PLACE, SCHEMAS = "t-0", "_schemas-0"
+READ, DESCRIBE, DESCRIBE_CONFIGS = 3, 8, 10
+
+
+def copying(rig, *words, source=None, target=None, settings=None):
+    """A link of all topics that has copied two records of t."""
+    link = rig.new_link(source=source or rig.new_site().start(), target=target)
+    link.source.create("t", settings=settings)
+    for key in "ab":
+        link.source.send(PLACE, [(key, key)])
+    link.create(".*", *words)
+    link.run("status", "--wait")
+    return link
+
+
+def update(link, topics, *words, status=0):
+    return link.run("update", "--source", link.source.addresses, "--topics", topics, "--quiet-time", "500", *words, status=status)
+
+
+def await_round(link, name):
+    """The link has looked at the source's topics when it has copied a new one."""
+    link.await_copy(link.source.create(name))
+
+
+def set_aside(site):
+    return b"".join(file.read_bytes() for file in site.folder.glob("**/*-stray/*.log"))
+
+
+def backed_up(rig, *more):
+    (rig.folder / "bucket").mkdir(exist_ok=True)
+    return rig.new_site(settings=[f"millrace.bucket.url=file://{rig.folder}/bucket", "millrace.backup.enable=true",
+                                  "millrace.backup.interval.ms=1000", "millrace.backup.secret=sixteen-letters-or-more", *more]).start()
+
+
+def backup(rig, site, *words):
+    return subprocess.run([rig.binaries / "millrace", "backup", *words, "--bootstrap-server", site.addresses], capture_output=True,
+                          timeout=120, check=False)
+
+
+def lose(rig, link, site):
+    link.wait(lambda: backup(rig, site, "status", "--wait").returncode == 0, "the backup has everything")
+    site.kill()
+
+
+def restored(rig):
+    site = backed_up(rig, "millrace.restore.expected=true")
+    for action in "restore", "confirm":
+        backup(rig, site, action).check_returncode()
+    return site
+
+
+def trial_failover(rig):
+    link = copying(rig, target=rig.new_site(count=2).start())
+    link.run("failover")
+    link.target.write(PLACE, "trial", "trial")
+    link.source.write(PLACE, "live", "live", "live")
+    back = rig.new_link("back", link.target, link.source)
+    rig.checks.check("a reversal tells what it would cut", "set aside 3 offsets" in back.create(".*", "--reverse", status=1), back.printed)
+    rig.checks.check("and leaves the live site alone", link.source.write(PLACE, "more") == 5 and not set_aside(link.source))
+    rig.checks.check("so does attach", "t-0 (2 from offset 2)" in link.run("attach", "--topics", "t", status=1), link.printed)
+    rig.checks.check("with the flag it tells too", "2 offsets" in link.run("attach", "--topics", "t", "--set-aside-tail"), link.printed)
+    link.await_copy(PLACE)
+    rig.checks.check("the trial is set aside", set_aside(link.target).count(b"trial") == 2 and link.target.is_read_only(PLACE))
+    for number in 0, 1:
+        rig.checks.equal("a replica equals the source", link.target.batches(PLACE, ("broker", number)), link.source.batches(PLACE))
+    link.run("promote")
+    link.run("delete")
+    link.source.write(PLACE, "again")
+    link.create(".*", "--reverse")
+    link.await_copy(PLACE)
+    rig.passed("a new link takes a copy without a tail as it is")
+
+
+def unrelated_topics(rig):
+    link = copying(rig)
+    link.source.trim(PLACE, 1)
+    link.wait(lambda: link.target.offset(PLACE, EARLIEST) == 1, "the start follows")
+    link.source.delete("t")
+    link.source.write(link.source.create("t", 2), "x", "y", "z")
+    link.wait(lambda: link.topic("t")["source_change"] == "replaced", "the status says that the topic is another one")
+    rig.checks.check("the stop names attach", "link attach old --topics t" in link.await_stop(PLACE))
+    link.run("attach", "--topics", "t", "--set-aside-tail")
+    link.await_copy(PLACE, "t-1")
+    rig.checks.check("the old records are set aside", set_aside(link.target))
+    link.source = rig.new_site().start()
+    link.source.write(link.source.create("t", 2), "elsewhere")
+    rig.checks.check("another cluster needs --reverse", "--reverse" in update(link, ".*", status=1), link.printed)
+    update(link, ".*", "--reverse", "--set-aside-tail")
+    link.await_copy(PLACE)
+
+
+def restored_source(rig):
+    link = copying(rig, source=backed_up(rig))
+    lose(rig, link, link.source)
+    link.source = restored(rig)
+    link.source.write(PLACE, "new")
+    update(link, ".*")
+    link.await_copy(PLACE)
+    rig.checks.equal("the link follows a restored source and keeps its copy", set_aside(link.target), b"")
+
+
+def restored_first_site(rig):
+    link = copying(rig, source=backed_up(rig))
+    lose(rig, link, link.source)
+    link.run("failover")
+    link.target.write(PLACE, "new")
+    back = rig.new_link("back", link.target, restored(rig))
+    back.create(".*", "--reverse")
+    back.run("promote")
+    rig.checks.equal("a restored site gets only what is new", (back.target.values(PLACE), set_aside(back.target)), (["a", "b", "new"], b""))
+
+
+def restored_copy(rig):
+    link = copying(rig, target=backed_up(rig), settings=COMPACTED | {"delete.retention.ms": "12000"})
+    source = link.source
+    lose(rig, link, link.target)
+    source.send(PLACE, [("a", None)])
+    link.wait(lambda: source.write(PLACE, "filler") and all(key != "a" for _, key, _ in source.records(PLACE)), "the tombstone is gone")
+    link = rig.new_link(source=source, target=restored(rig))
+    link.wait(lambda: link.describe()["state"] == "stopped" or link.describe()["lag_records"] == 0, "the copy has gone on")
+    rig.checks.check("a restored copy knows its age", "delete.retention.ms" in link.partition(PLACE)["problem"], link.describe())
+
+
+def lost_records(rig):
+    link = copying(rig)
+
+    def fall_behind():
+        link.target.kill()
+        link.source.trim(PLACE, [link.source.write(PLACE, value) for value in "cde"][1])
+        link.target.start()
+
+    fall_behind()
+    link.await_stop(PLACE)
+    link.source.trim(PLACE, 4)
+    link.follow(PLACE, "--skip-lost")
+    link.await_copy(PLACE)
+    rig.passed("--skip-lost restarts where the source begins now")
+    link.wait(lambda: 0 <= link.describe()["lag_ms"] < 1000, "the copy has caught up")
+    link.run("status", "--wait")
+    fall_behind()
+    link.await_stop(PLACE)
+    rig.passed("the next loss stops the partition again")
+    update(link, ".*", "--skip-lost", "--keep-log-start", status=1)
+    update(link, ".*", "--skip-lost")
+    link.await_copy(PLACE)
+    rig.passed("as a setting it needs no order")
+
+
+def promoted_topic(rig):
+    link = copying(rig)
+    link.run("promote", "--topics", "t")
+    link.target.delete("t")
+    link.target.kill()
+    link.target.start()
+    await_round(link, "later")
+    rig.checks.check("a promoted topic stays deleted", "t" not in link.target.topics())
+    link.run("attach", "--topics", "t")
+    link.await_copy(PLACE)
+
+
+def narrowed_link(rig):
+    link = copying(rig)
+    link.source.create("__amazon_msk_canary")
+    await_round(link, "probe")
+    rig.checks.check("the source's canary is left out", "__amazon_msk_canary" not in link.target.topics())
+    link.run("status", "--wait")
+    link.source.write("probe-0", "ping")
+    link.await_copy("probe-0")
+    found = link.run("check")
+    for line in "Copied: .*: probe, t", "not being copied: __amazon_msk_canary", "written in the last minute.*: probe":
+        rig.checks.check(f"the check has '{line}'", re.search(line, found), found)
+    for words in ("t",), (".*", "--exclude-topics", "probe"):
+        rig.checks.check("an update detaches what it takes out", "accept writes: probe" in update(link, *words), link.printed)
+        link.wait(lambda: link.topic("probe")["state"] == "failed-over", "the topic has left")
+        link.source.write("probe-0", "ping")
+        update(link, ".*")
+        link.await_copy("probe-0")
+    link.run("detach", "--topics", "probe")
+    link.source.producer("never-ends").send("probe-0", ["ping"])
+    rig.checks.check("a promotion does not wait for a detached topic", "Promoted 1 topic" in link.run("promote"), link.printed)
+
+
+def colliding_topic(rig):
+    link = copying(rig)
+    for site in link.target, link.source:
+        site.write(site.create("both"), site.addresses)
+    link.await_status("both exists here")
+    for words in ("check",), ("promote",), ("status", "--wait"):
+        rig.checks.check(f"{words} fails with a way on", "`millrace link detach old --topics both`" in link.run(*words, status=1))
+    update(link, ".*", "--rate", "1000000")
+    link.run("detach", "--topics", "both")
+    link.run("check")
+    link.run("promote")
+    rig.checks.equal("the colliding topic is untouched", link.target.values("both-0"), [link.target.addresses])
+
+
+def late_writes(rig):
+    link = copying(rig)
+
+    def await_metric(count):
+        def has_it():
+            with urllib.request.urlopen(f"http://127.0.0.1:{link.target.brokers[0].admin_port}/metrics", timeout=30) as answer:
+                return f'late_records{{link="old",topic="t",state="promoted"}} {count}\n' in answer.read().decode()
+        link.wait(has_it, f"the metric is {count}")
+
+    await_round(link, "other")
+    link.run("promote", "--topics", "t")
+    link.source.write(PLACE, "forgotten")
+    await_metric(1)
+    rig.checks.check("delete warns", "1 offset of t beyond the cut-over" in link.run("delete", status=1), link.printed)
+    link.target.write(PLACE, "new", "new")
+    back = rig.new_link("back", link.target, link.source)
+    back.create("t", "--reverse", "--set-aside-tail")
+    back.await_copy(PLACE)
+    await_round(link, "later")
+    await_metric(0)
+    rig.passed("what the old site copies from the new one is no late write")
+
+
+def schemas(rig):
+    link = rig.new_link(source=rig.new_site().start())
+    source, target = link.source, link.target
+    source.create("t")
+    source.write(source.create("_schemas"), "theirs")
+    link.create("t", "--no-schemas")
+    link.run("status", "--wait")
+    rig.checks.check("--no-schemas leaves them out", "_schemas" not in target.topics())
+    target.create("_schemas")
+    update(link, "t")
+    link.await_copy(SCHEMAS)
+    rig.passed("an empty topic of schemas is taken over")
+    for other in rig.new_link("second", source, target), rig.new_link("back", target, source):
+        other.source.create(other.name)
+        other.create(other.name)
+        other.run("status", "--wait")
+        rig.checks.equal(f"the link {other.name} does not mind", other.describe()["problems"], [])
+    link.run("promote", "--topics", "t")
+    link.run("delete")
+    third = rig.new_link(source=source)
+    third.target.write(third.target.create("_schemas"), "ours")
+    third.create("t", "--reverse", "--set-aside-tail")
+    third.await_status("an id may mean another schema")
+    rig.checks.check("other schemas stay, and are a warning", "WARNING (schemas)" in third.run("check"), third.printed)
+    third.target.delete("_schemas")
+    third.await_copy(SCHEMAS)
+
+
+def missing_rights(rig):
+    source = rig.new_site(settings=["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS",
+                                    "sasl.enabled.mechanisms=PLAIN",
+                                    mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_link="secret"))])
+    port = add_listeners(source.brokers[0], SECURE="SASL_PLAINTEXT")["SECURE"]
+    link = rig.new_link(source=source.start(), target=rig.new_site(settings=["password.encoder.secret=of-the-target"]).start())
+    source.create("_schemas")
+    source.commit("billing", source.create("t"), 0)
+    source.router.call(CONTROLLER, "CreateAcls", 2, creations=[
+        dict(resource_type=TOPIC, resource_name=name, resource_pattern_type=3, principal="User:link", host="*", operation=operation,
+             permission_type=3) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
+    login = client_file(rig.folder, "source", "PLAIN", "security.protocol=SASL_PLAINTEXT", username="link", password="secret")
+    link.create("t", "--groups", "billing", "--source-config", login, through=f"127.0.0.1:{port}")
+    link.run("status", "--wait")
+    found = link.run("promote")
+    for line in "lacks Describe on it: billing", "needs Read on _schemas", "users of the source cannot be listed":
+        rig.checks.check(f"the promotion completes, and warns: {line}", line in found, found)
+
+
+PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
+         narrowed_link, colliding_topic, late_writes, schemas, missing_rights]
+
+if __name__ == "__main__":
+    sys.exit(run_parts("link_attach", PARTS, sys.argv[1], sys.argv[2:]))
