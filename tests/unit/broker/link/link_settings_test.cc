@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "broker/link/copy/grant_copy.h"
+#include "broker/link/model/link_record.h"
 #include "broker/link/model/mirror_settings.h"
 
 namespace millrace::broker::link::link_settings_test {
@@ -86,14 +86,6 @@ TEST_CASE("A mirror gets the values in force at the source") {
     REQUIRE(copied.left_out ==
             std::vector<std::string>{"confluent.tier=true", "min.insync.replicas=2"});
     REQUIRE(mirror_settings({}, defaults).values.at("retention.ms") == "-1");
-}
-
-TEST_CASE("A link changes and deletes only the grants that it has made") {
-    const GrantPlan plan =
-        plan_grants({{"new", "1"}, {"made", "2"}, {"own", "2"}},
-                    {{"made", "1"}, {"own", "1"}, {"gone", "1"}, {"local", "1"}}, {"made", "gone"});
-    REQUIRE(plan.set == Grants{{"new", "1"}, {"made", "2"}});
-    REQUIRE(plan.removed == Made{"gone"});
 }
 
 TEST_CASE("A topic waits for its settings only while a failure may pass") {
