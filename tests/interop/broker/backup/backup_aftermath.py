@@ -47,12 +47,21 @@ def third_generation(rig):
     middle.kill()
     last, backups = restore_target(rig, store)
     report = " ".join(backups.restore(source=second)["report"])
+    (pin,) = [store.folder / key for key in store.objects(first) if key.endswith(f".tiered.{last.cluster_id()}")]
+    pin.unlink()
+    wait(pin.exists, "the pin in the backup of the grandparent is written again")
     backups.run("unpin", source=first, owner=second)
     rig.checks.equal("a cluster pins every origin of its segments", [pin["owner"] for pin in backups.listing(first)["pins"]],
                      [last.cluster_id()])
     rig.checks.check("and its report names them", first in report and second in report, report)
     last.ledger = site.ledger
     last.assert_whole(place)
+    pin.unlink()
+    backups.wait(lambda found: "cannot keep the pin" in found["problem"], "the status tells that the pin is lost")
+    text = restore_target(rig, store)[1].refusal("restore", source=second)
+    rig.checks.check("no restore relies on segments that it cannot pin", "--read-only" in text, text)
+    pin.touch()
+    backups.wait(lambda found: not found["problem"], "the problem ends with its cause")
 
 
 def without_own_backup(rig):

@@ -200,9 +200,12 @@ def lost_cluster(rig):
     check_command(rig, "a pin keeps the backup", other, [*retire, gone], 1, target.cluster_id())
     rig.checks.equal("with all its objects", store.objects(source), objects)
     unpin = ["unpin", f"--from={source}", f"--owner={target.cluster_id()}"]
-    check_command(rig, "another cluster removes the pin", other, unpin, 0, "no longer pins")
-    rig.checks.check("its running owner puts it back", holds_within(lambda: store.objects(source) == objects, 30, 0.3))
-    check_command(rig, "and does not remove it itself", target, unpin, 1, "may still read")
+    for asked in other, target:
+        check_command(rig, "the pin of a running cluster stays", asked, unpin, 1, "is running")
+    target.stop()
+    check_command(rig, "a cluster that is down may be taken for lost", other, unpin, 0, "no longer pins")
+    target.start()
+    rig.checks.check("it puts its pin back", holds_within(lambda: store.objects(source) == objects, 30, 0.3))
     check_command(rig, "a cluster does not retire its own tiered records", target, [*retire, gone], 1, "may still read")
     target.kill()
     check_command(rig, "the pin of a stopped cluster is removed", other, unpin, 0, "no longer pins")

@@ -95,6 +95,8 @@ def large_backup(rig):
         file.write_bytes(intact)
         found = await_green(backups, "verified_at_ms")
         rig.checks.equal("it comes back with the object", (found["restorable_from_ms"], found["warnings"]), (before, []))
+    rig.checks.check("the stated period has a check for each object",
+                     found["read_period_ms"] > len(files(store, "/cuts/")) * found["check_period_ms"], found)
 
 
 def tiered_damage(rig):

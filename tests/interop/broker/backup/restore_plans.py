@@ -158,6 +158,8 @@ def partial_cuts(rig):
     target, _ = restore_target(rig, store)
     order = "restore", f"--time={found['last_cut']['time_ms']}"
     expect(rig, target, "nor does a cluster", 1, choices, *order)
+    for action in "verify", "restore":
+        expect(rig, target, f"nor does {action} without a time", 1, choices, action)
     expect(rig, target, "the partial cut is taken on request", 0, [f"{offline} ends at offset 0"], *order, "--allow-partial")
     rig.checks.equal("it has both records", target.values(online), ["early", "late"])
 
@@ -176,6 +178,8 @@ def times(rig):
     backups.await_cut()
     order = "restore", "--topic=events", "--as=again"
     expect(rig, site, "a time without a backup is refused", 1, ["has a gap", "--cut"], *order, f"--time={gap}")
+    gaps = json.loads(expect(rig, site, "the backup works again", 0, [], "status", "--wait", "--json"))["gaps"]
+    rig.checks.equal("the status names that gap", [any(first < when < end for first, end in gaps) for when in (idle, gap)], [False, True])
     expect(rig, site, "a time without changes is not", 0, [], *order, f"--time={idle}")
     rig.checks.equal("it has the records of that time", site.values("again-0"), ["early"])
     until = json.loads(expect(rig, site, "the status names a time", 0, [], "status", "--wait", "--json"))["whole_at_ms"]
@@ -388,9 +392,24 @@ def tiered_records_need_room(rig):
     expect(rig, target, "and a larger volume takes a whole copy", 0, [], *order, "--as=copy")
 
 
+def room_never_comes(rig):
+    """The plan counts on tiering, but an open transaction keeps all segments on the disk."""
+    volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=20m", "tmpfs")
+    store, site, backups = original(rig)
+    place = site.create("events", settings={**TIERED, "segment.bytes": "1048576", "file.delete.delay.ms": "0"})
+    site.producer("payer").send(place, ["open"])
+    site.cluster.kcat("-P", "-t", "events", "-Xacks=all", lines=("r" * 999 + "\n") * 30_000).check_returncode()
+    backups.await_cut()
+    site.kill()
+    target = rig.new_site(store.properties(), 1, [*EXPECTS_RESTORE, "millrace.restore.expected=false"])
+    target.brokers[0].data = volume / "logs"
+    expect(rig, target.start(), "the restore ends", 1, ["room in vain"], "restore", "--topic=events", "--as=again", "--timeout=100")
+    wait(lambda: not target.topics(), "its topic is deleted")
+
+
 PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, time_of_a_wrong_clock, gap_without_records,
          vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room,
-         left_out_offsets]
+         left_out_offsets, room_never_comes]
 
 if __name__ == "__main__":
     sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))

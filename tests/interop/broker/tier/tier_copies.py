@@ -371,10 +371,23 @@ def lost_marker(rig):
     rig.passed("a transaction without its marker holds nothing back")
 
 
+def lost_page(rig):
+    """A manifest lists 256 segments itself, and older ones through pages."""
+    site, store, place = filled(rig)
+    site.fill(place, 260)
+    site.await_remote(place)
+    (page,) = store.objects(site.prefix(place) + "pages/")
+    site.stop()
+    (store.folder / page).unlink()
+    site.start().await_log("the manifest is built again")
+    assert_goes_on(site, place)
+    rig.passed("the labels of the segments replace a lost page")
+
+
 PARTS = [restored_disks, restored_epochs, restored_without_store, restored_and_expired, clone, clone_starts_first, lost_files,
          removed_segments, new_disk_without_settings, only_behind, spoiled_objects, large_object, found_by_listing, only_on_follower,
          partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering,
-         clone_of_stopped_original, lost_files_and_restart]
+         clone_of_stopped_original, lost_files_and_restart, lost_page]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_copies", PARTS, sys.argv[1], sys.argv[2:]))

@@ -275,8 +275,25 @@ def hanging_deletions(rig):
     wait(lambda: len(store.objects(site.prefix(place) + "manifests/")) == 1, "the old manifests are deleted later")
 
 
+def start_hours_ahead(rig):
+    """All clocks agree, and the difference is that of a usual stop."""
+    site = rig.new_site(Directory(rig.folder / "bucket").properties(), settings=CHECKS)
+    clock = WallClock(rig.folder, site.coordinator, *site.brokers)
+    site.fill(place := site.start().create("events", settings={**TIERED, "retention.ms": "36000000"}))
+    site.await_remote(place)
+    site.stop()
+    clock.put_off(20 * 3600)
+    for when in "a start", "a second start":
+        site.restart()
+        await_trust(site)
+        await_retention(site, KEPT)
+        rig.checks.equal(f"nothing expires after {when}", site.offset(place, EARLIEST), 0)
+    site.configure("events", {"retention.ms": "1000"})
+    wait(lambda: site.offset(place, EARLIEST) > 0, "the time that the cluster has run counts")
+
+
 PARTS = [clock_without_bucket, clock_of_whole_machine, clock_and_health_of_store, mistyped_retention, future_timestamp, search_on_disk,
-         many_partitions, hanging_deletions, clock_shared_with_coordinator]
+         many_partitions, hanging_deletions, clock_shared_with_coordinator, start_hours_ahead]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_expiry", PARTS, sys.argv[1], sys.argv[2:]))
