@@ -60,6 +60,21 @@ bool may_by_scan(const Authorizer& authorizer, bool allow_without_acl, Client cl
 
 }  // namespace
 
+TEST_CASE("A range of hosts includes both its ends, and only its own family") {
+    Authorizer authorizer({});
+    authorizer.set(literal("t"), {{"User:alice", "10.0.0.7/23", read, allow},
+                                  {"User:alice", "10.0.1.0/31", read, deny},
+                                  {"User:alice", "::/0", read, allow},
+                                  {"User:alice", "::ffff:11.0.0.0/8", read, allow}});
+    for (const char* host : {"10.0.0.0", "10.0.1.2", "10.0.1.255", "fe80:0:0:0:0:0:0:1%2"}) {
+        REQUIRE(may(authorizer, kAlice, read, "t", host));
+        REQUIRE(authorizer.allows_any({kAlice, host}, read, ResourceType::topic));
+    }
+    for (const char* host : {"10.0.1.0", "10.0.1.1", "10.0.2.0", "11.0.0.1"}) {
+        REQUIRE_FALSE(may(authorizer, kAlice, read, "t", host));
+    }
+}
+
 TEST_CASE("without an ACL only super users may, unless everyone is allowed then") {
     Authorizer strict({.super_users = {kAlice}});
     strict.set(literal("*"), {{"User:alice", "*", all, deny}});

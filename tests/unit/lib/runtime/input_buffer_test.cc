@@ -9,6 +9,26 @@
 namespace millrace::runtime::input_buffer_test {
 namespace {
 
+TEST_CASE("Buffers with one counter admit only the frames that fit together") {
+    const StreamLimits limits{.input_bytes_max = 150,
+                              .shared_input = std::make_shared<std::atomic<std::size_t>>()};
+    const Bytes length{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{96}};
+    {
+        InputBuffer first;
+        InputBuffer second;
+        first.append(length);
+        second.append(length);
+        REQUIRE(first.check(limits));
+        REQUIRE(second.check(limits).error().code == Errc::too_large);
+        first.append(Bytes(96));
+        REQUIRE(first.check(limits));
+        first.consume(100);
+        REQUIRE(first.check(limits));
+        REQUIRE(second.check(limits));
+    }
+    REQUIRE(limits.shared_input->load() == 0);
+}
+
 TEST_CASE("an input buffer holds what was received and not consumed, in place or appended") {
     Random random(7);
     InputBuffer buffer;
