@@ -258,6 +258,11 @@ def buckets(options: argparse.Namespace) -> Tally:
     return new_seeds("buckets", options, 500, "sim/bucket_accidents")
 
 
+def estate(options: argparse.Namespace) -> Tally:
+    """new seeds of commands and accidents at two simulated sites with all features"""
+    return new_seeds("estate", options, 500, "sim/estate")
+
+
 def mutants(options: argparse.Namespace) -> Tally:
     """small faults in our own code, each of which a test has to notice"""
     build = Build("release", options.jobs)
@@ -316,7 +321,7 @@ def emulated(options: argparse.Namespace) -> Tally:
 
 
 PARTS = {part.__name__: part
-         for part in (power, kills, soak, worlds, seeds, buckets, mutants, releases, emulated, unit, sim, corpus, fuzz, threads)}
+         for part in (power, kills, soak, worlds, seeds, buckets, estate, mutants, releases, emulated, unit, sim, corpus, fuzz, threads)}
 
 
 def positive(text: str) -> int:
@@ -331,7 +336,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("parts", nargs="*", metavar="PART", help="default: all")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)), help="compilers or tests at the same time")
     parser.add_argument("--only", default=".", metavar="PATTERN", help="only the tests and worlds whose name in ctest matches")
-    parser.add_argument("--seeds", type=positive, help="new seeds for each world (default: 50, and 500 in the part buckets)")
+    parser.add_argument("--seeds", type=positive, help="new seeds for each world (default: 50, and 500 in the parts buckets and estate)")
     parser.add_argument("--first-seed", type=positive, help="default: random, or that of the run that is resumed")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed on the same sources")
     parser.add_argument("--fuzz-seconds", type=positive, default=30, help="for each fuzz target (default: 30)")

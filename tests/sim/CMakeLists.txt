@@ -15,7 +15,7 @@ millrace_precompiled(sim_bucket)
 add_executable(sim_test)
 target_link_libraries(sim_test PRIVATE sim_machines sim_bucket)
 millrace_sources(sim_test ${sources})
-foreach(directory accidents link tier backup registry)
+foreach(directory accidents link tier backup registry estate)
   file(GLOB sources CONFIGURE_DEPENDS ${directory}/*.cc)
   millrace_sources(sim_test ${sources})
 endforeach()
@@ -109,6 +109,13 @@ add_test(NAME sim/bucket_accidents_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
 # In this seed lost records are deleted between the instant of a cut and its upload.
 add_test(NAME sim/bucket_loss_within_cut COMMAND sim_test --backup accidents --seed 761970591)
+# All features, all accidents, and commands in any order. The part estate of make proof runs 500 new seeds.
+set(estate --estate commands --accidents all)
+millrace_short_world(estate 4 ${estate})
+add_test(NAME sim/estate_negative_control COMMAND sim_test --estate unannounced-cuts --expect-loss "no command has said so" --seeds 20)
+add_test(NAME sim/estate_determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 ${estate})
+add_test(NAME sim/estate_marks_long COMMAND sim_test ${estate} --expect-marks --first 1001 --seeds 500)
+set_tests_properties(sim/estate_marks_long PROPERTIES TIMEOUT 3600)
 # The schema registry. The long test has 1,000 failovers of its writer.
 millrace_short_world(registry 1 --registry 5)
 add_test(NAME sim/registry_long COMMAND sim_test --registry 20 --first 1001 --seeds 50)

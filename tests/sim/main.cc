@@ -11,6 +11,7 @@
 #include "lib/base/log.h"
 #include "tests/sim/accidents/accidents.h"
 #include "tests/sim/backup/backup_scenario.h"
+#include "tests/sim/estate/estate_scenario.h"
 #include "tests/sim/link/link_scenario.h"
 #include "tests/sim/registry/registry_scenario.h"
 #include "tests/sim/regressions.h"
@@ -32,6 +33,7 @@ struct Arguments {
     bool regressions = false;
     bool stops_at_failure = false;
     bool needs_replays = false;
+    bool needs_marks = false;
     bool expects_tear = false;
     std::string expected;  // a text in the loss that a negative control has to find
     ScenarioOptions scenario;
@@ -51,6 +53,9 @@ void say_how_to_replay(int) {
 }
 
 std::vector<std::string> possible_accidents(const ScenarioOptions& options) {
+    if (!options.estate.empty()) {
+        return estate::possible_accidents();
+    }
     return options.backup == backup::kAccidentScenario ? bucket_accident_names() : accident_names();
 }
 
@@ -66,6 +71,7 @@ std::string replay_command(const ScenarioOptions& options) {
         (options.link.empty() ? "" : " --link " + options.link) +
         (options.tier.empty() ? "" : " --tier " + options.tier) +
         (options.backup.empty() ? "" : " --backup " + options.backup) +
+        (options.estate.empty() ? "" : " --estate " + options.estate) +
         (options.registry_failovers == 0
              ? ""
              : fmt::format(" --registry {}", options.registry_failovers)) +
@@ -89,6 +95,9 @@ Outcome run_seed(const ScenarioOptions& options) {
     std::memcpy(replay_line, line.data(), std::min(line.size(), sizeof replay_line - 1));
     if (options.registry_failovers > 0) {
         return schemas::run_registries(options);
+    }
+    if (!options.estate.empty()) {
+        return estate::run_estate(options);
     }
     if (!options.backup.empty()) {
         return backup::run_backups(options);
@@ -175,6 +184,17 @@ double cpu_seconds() {
     return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
 }
 
+// Prints how often each mark was reached.
+bool has_all_marks(const SituationCounts& reached) {
+    std::vector<std::string> missing = estate::mark_names();
+    std::erase_if(missing, [&](const std::string& name) { return reached.contains(name); });
+    fmt::print("{} marks were reached{}\n", reached.size(), describe(reached));
+    if (!missing.empty()) {
+        fmt::print("no seed has reached {}\n", fmt::join(missing, ", "));
+    }
+    return missing.empty();
+}
+
 int run_all(const Arguments& arguments) {
     std::vector<std::uint64_t> seeds;
     if (arguments.regressions) {
@@ -188,17 +208,15 @@ int run_all(const Arguments& arguments) {
     std::uint64_t failed = 0;
     std::size_t power_losses = 0;
     std::size_t replays = 0;
-    bool has_situation = false;
-    bool has_accident = false;
+    SituationCounts reached;
     for (const std::uint64_t seed : seeds) {
         const ScenarioOptions options = arguments.with_seed(seed);
         const Outcome outcome = run_seed(options);
         failed += passes(options, outcome, run < arguments.repeated) ? 0 : 1;
         power_losses += outcome.power_losses;
         replays += outcome.replays;
-        has_situation = has_situation || outcome.situations.contains(arguments.scenario.situation);
-        for (const std::string& accident : options.accidents) {
-            has_accident = has_accident || outcome.situations.contains(accident);
+        for (const auto& [name, count] : outcome.situations) {
+            reached[name] += count;
         }
         ++run;
         if (failed > 0 && arguments.stops_at_failure) {
@@ -212,11 +230,17 @@ int run_all(const Arguments& arguments) {
         fmt::print("no start needed the records of a journal\n");
         return 1;
     }
+    if (arguments.needs_marks && !has_all_marks(reached)) {
+        return 1;
+    }
+    const bool has_accident =
+        std::ranges::any_of(arguments.scenario.accidents,
+                            [&](const std::string& name) { return reached.contains(name); });
     if (!arguments.scenario.accidents.empty() && !arguments.seed && !has_accident) {
         fmt::print("no accident was possible; run more seeds, or a world with several replicas\n");
         return 1;
     }
-    if (!arguments.scenario.situation.empty() && !has_situation) {
+    if (!arguments.scenario.situation.empty() && !reached.contains(arguments.scenario.situation)) {
         fmt::print(
             "the situation {} did not occur; run more seeds, and choose some whose line names it\n",
             arguments.scenario.situation);
@@ -253,6 +277,9 @@ void add_worlds(CLI::App& app, ScenarioOptions& scenario) {
         app.add_option("--backup", scenario.backup,
                        "a scenario with a backup, whose cuts are restored")
             ->check(CLI::IsMember(backup::scenario_names())),
+        app.add_option("--estate", scenario.estate,
+                       "two sites with all features, and an operator's commands in any order")
+            ->check(CLI::IsMember(estate::scenario_names())),
         app.add_option("--registry", scenario.registry_failovers,
                        "schema registries, whose writer changes so often in each seed")
             ->check(CLI::PositiveNumber)};
@@ -307,6 +334,9 @@ int main(int argc, char** argv) {
                  "passes when a check reports a torn transaction");
     app.add_flag("--expect-replays", arguments.needs_replays,
                  "a series fails unless some start needs the records of a journal");
+    app.add_flag("--expect-marks", arguments.needs_marks,
+                 "a series fails unless it reaches every command, stop and accident")
+        ->needs("--estate");
     app.add_option("--situation", scenario.situation,
                    "provokes a rare situation, and fails unless it occurs in some seed")
         ->check(CLI::IsMember(millrace::sim::situation_names()));
@@ -314,7 +344,7 @@ int main(int argc, char** argv) {
     app.add_flag("--regressions", arguments.regressions, "the seeds that failed once");
     app.add_flag("--lying-disks", scenario.lying_disks,
                  "disks make nothing durable; passes when a check notices")
-        ->excludes("--link", "--tier", "--backup", "--registry");
+        ->excludes("--link", "--tier", "--backup", "--estate", "--registry");
     app.add_flag("--verbose", scenario.verbose, "print every event and the servers' log");
     CLI11_PARSE(app, argc, argv);
     if (!millrace::sim::resolve_accidents(scenario)) {

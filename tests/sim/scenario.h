@@ -26,6 +26,7 @@ struct ScenarioOptions {
     std::string link = {};         // the name of a scenario with two clusters; empty: none
     std::string tier = {};         // the name of a scenario with a bucket; empty: none
     std::string backup = {};       // the name of a scenario with restores; empty: none
+    std::string estate = {};       // the name of a scenario with all features; empty: none
     std::string situation = {};    // the name of a situation to provoke; empty: none
     int registry_failovers = 0;    // of the writer of a schema registry; 0: no registry
     bool verbose = false;

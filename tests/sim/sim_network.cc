@@ -64,6 +64,13 @@ void Fabric::opened(const std::shared_ptr<Wire>& wire) {
     x_wires.push_back(wire);
 }
 
+std::string Fabric::resolve(std::string name) const {
+    while (x_aliases.contains(name)) {
+        name = x_aliases.at(name);
+    }
+    return name;
+}
+
 void Fabric::reset_connections(const std::string& host, double probability) {
     for (const std::weak_ptr<Wire>& known : x_wires) {
         const std::shared_ptr<Wire> wire = known.lock();
@@ -172,7 +179,8 @@ Result<std::unique_ptr<runtime::Listener>> SimNetwork::bind(const runtime::Endpo
 void SimNetwork::connect(const runtime::Endpoint& asked, Duration timeout,
                          ConnectCallback on_connected) {
     // Each machine is 127.0.0.1 to itself.
-    const runtime::Endpoint to{asked.host == "127.0.0.1" ? x_host : asked.host, asked.port};
+    const runtime::Endpoint to{asked.host == "127.0.0.1" ? x_host : x_fabric.resolve(asked.host),
+                               asked.port};
     const std::uint64_t attempt = ++x_attempts_made;
     x_attempts.emplace(attempt, Attempt{to, std::move(on_connected)});
     x_loop.turn_after(timeout, [this, attempt] { fail_attempt(attempt, Errc::timed_out); });

@@ -56,6 +56,9 @@ class Fabric {
     }
     // Up to so much is added to the delay of what goes to the machine or comes from it; 0: nothing any more.
     void slow(const std::string& host, Duration extra) { x_extra[host] = extra; }
+    // New connections to the name reach another machine.
+    void redirect(const std::string& name, const std::string& host) { x_aliases[name] = host; }
+    std::string resolve(std::string name) const;
     // Breaks each connection of the machine with the given probability; both ends hear of it, what is on the way is lost.
     void reset_connections(const std::string& host, double probability);
 
@@ -86,6 +89,7 @@ class Fabric {
     std::map<std::string, SimNetwork*> x_hosts;
     std::set<std::pair<std::string, std::string>> x_cuts;  // from, to
     std::map<std::string, Duration> x_extra;
+    std::map<std::string, std::string> x_aliases;
     std::vector<std::weak_ptr<Wire>> x_wires;
     std::int64_t x_delay_mean_micros;
 };

@@ -80,6 +80,10 @@ class World {
     void cut(const std::string& from, const std::string& to);
     void heal(const std::string& from, const std::string& to);
     void reset_connections(const std::string& name, double probability);
+    // The machine takes over the address of one that is gone.
+    void redirect(const std::string& gone, const std::string& name) {
+        x_fabric.redirect(gone, name);
+    }
     // Delays of up to so much to and from the machine.
     void slow_network(const std::string& name, Duration extra);
 

@@ -141,6 +141,16 @@ const ClusterAccidents::Kind& kind_named(const std::string& name) {
     return *std::ranges::find(kAccidents, name, &ClusterAccidents::Kind::name);
 }
 
+// The accidents of the world that are in this list.
+template <class Kinds>
+std::vector<std::string> chosen_among(const World& world, const Kinds& kinds) {
+    std::vector<std::string> names = world.accidents();
+    std::erase_if(names, [&](const std::string& name) {
+        return std::ranges::count(kinds, name, &Kinds::value_type::name) == 0;
+    });
+    return names;
+}
+
 void ClusterAccidents::begins(const std::string& machine) {
     if (!has_disk_accidents(x_world) || !x_brokers.insert(machine).second) {
         return;
@@ -194,7 +204,7 @@ void ClusterAccidents::plan(Duration from, Duration to) {
     }
     bool needs_copy = false;
     for (std::int64_t left = x_random.between(2, 4); left > 0; --left) {
-        const Kind& kind = kind_named(any(x_world.accidents()));
+        const Kind& kind = kind_named(any(chosen_among(x_world, kAccidents)));
         if (kind.needs == Needs::nothing || (!x_victim->empty() && x_brokers.size() > 1)) {
             needs_copy = needs_copy || kind.needs == Needs::copy;
             later(to_millis(from), to_millis(to), [this, &kind] { attempt(kind, kAttemptsMax); });
@@ -460,7 +470,11 @@ std::vector<std::string> bucket_accident_names() {
 }
 
 Status have_accident(World& world, BucketAccidents& accidents) {
-    const std::string& name = world.accidents()[world.random().below(world.accidents().size())];
+    const std::vector<std::string> names = chosen_among(world, kBucketAccidents);
+    if (names.empty()) {
+        return {};
+    }
+    const std::string& name = names[world.random().below(names.size())];
     const BucketKind& kind = *std::ranges::find(kBucketAccidents, name, &BucketKind::name);
     world.note("world", "accident", name);
     world.situations().count(kind.name);
@@ -468,12 +482,11 @@ Status have_accident(World& world, BucketAccidents& accidents) {
 }
 
 bool has_disk_accidents(const World& world) {
-    return !world.accidents().empty() &&
-           std::ranges::count(kAccidents, world.accidents()[0], &ClusterAccidents::Kind::name) > 0;
+    return !chosen_among(world, kAccidents).empty();
 }
 
 bool destroys_files(const World& world) {
-    return std::ranges::any_of(world.accidents(), [](const std::string& name) {
+    return std::ranges::any_of(chosen_among(world, kAccidents), [](const std::string& name) {
         return kind_named(name).needs != Needs::nothing;
     });
 }

@@ -51,7 +51,7 @@ class BucketAccidents {
     virtual Status mistype_secret() = 0;
 };
 
-// Draws one of the world's accidents, all of which have to be those of a bucket.
+// Draws one of the world's accidents of a bucket, if it has any.
 Status have_accident(World& world, BucketAccidents& accidents);
 
 std::vector<std::string> accident_names();

@@ -18,6 +18,11 @@ void SpareCopies::look(const broker::replica::Partition& leader, bool is_victim)
     if (ends.topic_id != leader.log().topic_id()) {
         ends = {leader.log().topic_id()};
     }
+    // A link may cut its mirror, and then copies other records to the same offsets.
+    if (leader.log().config().mirror != broker::log::MirrorRole::none) {
+        ends.committed = std::min(ends.committed, leader.log().log_end_offset());
+        ends.spare = std::min(ends.spare, ends.committed);
+    }
     const auto& replicas = leader.leadership().replicas;
     ends.needs_two = replicas.size() > 1 && leader.log().config().in_sync_min > 1;
     ends.committed = std::max(ends.committed, leader.high_watermark());

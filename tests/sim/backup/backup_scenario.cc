@@ -1,7 +1,5 @@
 #include "tests/sim/backup/backup_scenario.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "tests/sim/backup/stages.h"
@@ -14,7 +12,7 @@ namespace {
 struct Variant {
     std::string_view name;
     Status (*run)(Restores&, Cluster&) = nullptr;
-    Duration retention = Role().retention;
+    Duration retention = kLongWindow;
     std::int16_t brokers = 0;  // 0: drawn
 };
 
@@ -25,23 +23,10 @@ constexpr std::array<Variant, 9> kVariants{{
     {"one-topic", restore_topics},
     {"purge", purge_topic},
     {"generations", restore_twice},
-    {"unclean-election", elect_uncleanly, Role().retention, 3},
+    {"unclean-election", elect_uncleanly, kLongWindow, 3},
     {"clone", clone_disks},
     {kAccidentScenario, suffer_accidents},
 }};
-
-void add_counts(Cluster& cluster, Outcome& outcome) {
-    link::Site& site = cluster.site;
-    ++outcome.coordinators;
-    outcome.brokers += static_cast<std::size_t>(site.broker_count());
-    outcome.elections += site.replica_checks().elections();
-    outcome.records_acknowledged += site.workload().records;
-    outcome.commits_acknowledged += site.workload().commits;
-    outcome.transactions_committed += site.workload().transactions;
-    for (const std::string& server : site.servers()) {
-        outcome.power_losses += cluster.world.power_losses(server);
-    }
-}
 
 }  // namespace
 
@@ -73,21 +58,7 @@ Outcome run_backups(const ScenarioOptions& options) {
     if (!ended) {
         world.violation(ended.error().message);
     }
-    Outcome outcome{
-        .violations = world.violations(),
-        .trace_hash = world.trace_hash(),
-        .events = world.trace().events(),
-        .details = fmt::format(", {} restores, {} partial cuts, {} objects, {} faults of the store",
-                               restores.checked(), restores.partial_cuts(),
-                               shared.bucket.objects.size(), shared.faults_of_store()),
-        .faults = shared.faults(),
-        .replays = shared.journals.replays(),
-        .situations = world.situations().counts(),
-        .virtual_seconds = static_cast<double>(world.now().since_start.count()) * 1e-9};
-    for (Cluster& cluster : restores.clusters()) {
-        add_counts(cluster, outcome);
-    }
-    return outcome;
+    return outcome_of(shared, restores);
 }
 
 }  // namespace millrace::sim::backup

@@ -4,9 +4,9 @@
 
 #include "tests/sim/accidents/accidents.h"
 #include "tests/sim/backup/green_status.h"
+#include "tests/sim/backup/harm.h"
 #include "tests/sim/backup/last_copies.h"
 #include "tests/sim/backup/stages.h"
-#include "tests/sim/tier/history.h"
 
 namespace millrace::sim::backup {
 
@@ -18,16 +18,7 @@ using tier::draw_from;
 class AccidentRun final : public BucketAccidents {
  public:
     AccidentRun(Restores& restores, Cluster& origin)
-        : x_restores(restores), x_shared(origin.shared), x_cluster(&origin) {
-        x_shared.store_faults.intercept = [this](const runtime::HttpRequest& request) {
-            if (request.method == "GET" && request.path.contains("/segments/")) {
-                x_read_at[request.path.substr(request.path.find(tier::kBucketPrefix))] =
-                    x_world.now();
-            }
-            return std::nullopt;
-        };
-    }
-    ~AccidentRun() override { x_shared.store_faults.intercept = nullptr; }
+        : x_restores(restores), x_shared(origin.shared), x_cluster(&origin) {}
 
     Status run();
 
@@ -51,9 +42,6 @@ class AccidentRun final : public BucketAccidents {
 
     // The copy is down.
     Cluster& copy_volumes(std::string_view name);
-    void restart(const std::string& machine);
-    // One object, those of one directory, half of all, or all.
-    std::vector<std::string> draw_objects();
     Status after_damage();
 
     Restores& x_restores;
@@ -65,7 +53,7 @@ class AccidentRun final : public BucketAccidents {
     const Place x_local{link::kEvents, 0};
     LastCopies x_copies{x_shared.bucket};
     GreenStatus x_status;
-    std::map<std::string, Instant> x_read_at;  // by the key of a segment
+    Harm x_harm{x_shared};
 };
 
 Status AccidentRun::run() {
@@ -105,7 +93,7 @@ Status AccidentRun::fill() {
 }
 
 void AccidentRun::note_backup(Instant time) {
-    if (x_cluster->role.retention == Role().retention) {
+    if (x_cluster->role.retention == kLongWindow) {
         x_copies.expect_in_backup(*x_cluster, time);
     }
 }
@@ -194,17 +182,10 @@ Cluster& AccidentRun::copy_volumes(std::string_view name) {
     return copy;
 }
 
-void AccidentRun::restart(const std::string& machine) {
-    x_world.stop(machine);
-    x_world.run_until([&] { return !x_world.running(machine); }, 5s);
-    x_world.crash(machine, CrashKind::process);
-    x_world.start(machine);
-}
-
 Status AccidentRun::restore_all_volumes() {
     Cluster& copy = copy_volumes("older");
     if (x_random.chance(0.4)) {  // the bucket gets later leader epochs
-        restart(x_cluster->site.broker(x_cluster->any_broker()));
+        x_harm.restart(x_cluster->site.broker(x_cluster->any_broker()));
         TRY(x_cluster->heal());
     }
     const PartitionPast& past = x_cluster->history.partitions().at(x_tiered);
@@ -261,119 +242,38 @@ Status AccidentRun::run_clone() {
     return {};
 }
 
-std::vector<std::string> AccidentRun::draw_objects() {
-    std::map<std::string, std::vector<std::string>> directories;
-    std::vector<std::string> all;
-    for (const auto& [key, bytes] : x_shared.bucket.objects) {
-        // No broker can notice a loss between its look at an object and the removal of its file.
-        if (x_world.now() - x_read_at[key] > 500ms) {
-            directories[key.contains("/segments/") ? "" : runtime::parent_of(key)].push_back(key);
-            all.push_back(key);
-        }
-    }
-    const std::int64_t index =
-        x_random.chance(0.3) ? 0 : x_random.between(0, std::ssize(directories) - 1);
-    const std::vector<std::string>& near = std::next(directories.begin(), index)->second;
-    switch (x_random.below(8)) {
-        case 0:
-            return all;
-        case 1:
-            std::erase_if(all, [this](const std::string&) { return x_random.chance(0.5); });
-            return all;
-        case 2:
-        case 3:
-            return near;
-        default:
-            return {x_random.chance(0.5) ? near.back() : near[x_random.below(near.size())]};
-    }
-}
-
 Status AccidentRun::remove_objects() {
-    for (const std::string& key : draw_objects()) {
-        x_world.note("bucket", "vanishes", key);
-        x_copies.damage(key, std::nullopt);
-    }
+    x_harm.remove_objects(std::bind_front(&LastCopies::damage, &x_copies));
     return after_damage();
 }
 
-// An object gets a flipped bit, is cut short, or gets the content of its neighbor.
 Status AccidentRun::change_objects() {
-    const auto& objects = x_shared.bucket.objects;
-    for (const std::string& key : draw_objects()) {
-        std::string bytes = objects.at(key);
-        const std::uint64_t way = x_random.below(5);
-        const std::size_t at = x_random.below(std::max<std::size_t>(bytes.size(), 1));
-        if (const auto next = objects.upper_bound(key); way == 0 && next != objects.end()) {
-            bytes = next->second;
-        } else if (way == 1 || bytes.empty()) {
-            bytes.resize(at);
-        } else {
-            bytes[at] = static_cast<char>(bytes[at] ^ (1 << x_random.below(7)));
-        }
-        if (bytes != objects.at(key)) {
-            x_world.note("bucket", "changes",
-                         fmt::format("{} in way {} at {} of {}", key, way, at, bytes.size()));
-            x_copies.damage(key, bytes);
-        }
-    }
+    x_harm.change_objects(std::bind_front(&LastCopies::damage, &x_copies));
     return after_damage();
 }
 
 Status AccidentRun::after_damage() {
     x_copies.excuse_losses(*x_cluster);
     if (x_random.chance(0.3)) {  // it forgets what it has read
-        restart(x_cluster->site.broker(x_cluster->any_broker()));
+        x_harm.restart(x_cluster->site.broker(x_cluster->any_broker()));
     }
     TRY(live_on());
     (void)x_copies.read_back(*x_cluster, x_tiered);  // an error is right, and other records are not
     return {};
 }
 
-// The store refuses the requests of a broker unless its own clock has jumped too.
 Status AccidentRun::jump_clocks() {
-    constexpr std::int64_t kYearMillis = 365LL * 24 * 3'600'000;
-    const std::int64_t millis = draw_from(x_random, {kYearMillis, -kYearMillis});
-    const std::vector<std::string>& servers = x_cluster->site.servers();
-    std::vector<std::string> machines =
-        x_random.chance(0.5) ? servers : std::vector{servers[x_random.below(servers.size())]};
-    if (x_random.chance(0.6)) {
-        machines.push_back(x_shared.bucket.options.host);
-    }
-    for (const std::string& machine : machines) {
-        x_world.jump_clock(machine, millis);
-    }
-    if (x_random.chance(0.4)) {  // no process has seen the jump
-        for (const std::string& machine : machines) {
-            x_world.crash(machine, CrashKind::power);
-            x_world.start(machine);
-        }
-        x_world.run_for(8s);
-    }
+    x_harm.jump_by_a_year(*x_cluster);
     x_world.run_for(3s);
     return live_on();
 }
 
 Status AccidentRun::mistype_secret() {
-    link::Site& site = x_cluster->site;
-    const std::int32_t id = x_cluster->any_broker();
-    const std::string name =
-        x_random.chance(0.75) ? "millrace.backup.secret" : "millrace.bucket.secret.access.key";
-    x_world.note(site.broker(id), "mistyped", name);
-    site.configure(id, {{name, std::string(kMistypedSecret)}});
-    restart(site.broker(id));
-    // The restart of the others makes it the controller.
-    const bool is_rolled = x_random.chance(0.5);
-    for (std::int32_t other = 1; other <= site.broker_count(); ++other) {
-        x_world.run_for(1s);
-        if (is_rolled && other != id) {
-            restart(site.broker(other));
-        }
-    }
+    const std::int32_t id = x_harm.mistype_secret(*x_cluster);
     x_status.note_accident(x_world.now());
     write_for(0, 2'000);
     watch(4s);
-    site.configure(id, {});
-    restart(site.broker(id));
+    x_harm.correct_secret(*x_cluster, id);
     return {};
 }
 

@@ -27,6 +27,9 @@ std::map<std::string, std::string> settings_of(BucketWorld& shared, const Role& 
         own["millrace.backup.interval.ms"] = std::to_string(to_millis(role.interval));
         own["millrace.backup.retention.ms"] = std::to_string(to_millis(role.retention));
     }
+    for (const auto& [name, value] : role.settings) {
+        own[name] = value;
+    }
     return own;
 }
 

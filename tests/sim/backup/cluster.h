@@ -25,12 +25,15 @@ using Logs = std::map<Place, LogImage>;
 inline constexpr const char* kChangedSetting = "max.message.bytes";
 inline constexpr std::int64_t kChangedSettingDefault = 1'048'588;
 
+inline constexpr Duration kLongWindow = 7 * 24 * 3'600s;
+
 struct Role {
     std::int16_t brokers = 3;
     Duration interval = {};  // between cuts; 0: the cluster has no backup
-    Duration retention = 7 * 24 * 3'600s;
+    Duration retention = kLongWindow;
     bool expects_restore = false;
     std::string_view secret = "the secret of the simulated backup";
+    std::map<std::string, std::string> settings = {};  // they take the place of the usual ones
 };
 
 inline Command command_of(kafka::BackupAction action, const std::string& source = "") {

@@ -53,7 +53,7 @@ Status GreenStatus::look(Cluster& cluster) {
     const Instant now = cluster.world.now();
     x_green_since = std::min(before, now);
     Instant whole_at = earliest_instant(cluster, status->whole_at_ms);
-    if (now - x_green_since >= 1ms * status->check_period_ms) {
+    if (now - x_green_since >= 1ms * status->read_period_ms) {
         whole_at = std::max(whole_at, x_green_since);
     } else if (earliest_instant(cluster, status->all_read_at_ms) <= x_accident_at) {
         return fail(Errc::busy, "no check has passed since the accident");

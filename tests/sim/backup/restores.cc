@@ -46,6 +46,19 @@ Status go_on(Cluster& restored) {
     return {};
 }
 
+void add_counts(Cluster& cluster, Outcome& outcome) {
+    link::Site& site = cluster.site;
+    ++outcome.coordinators;
+    outcome.brokers += static_cast<std::size_t>(site.broker_count());
+    outcome.elections += site.replica_checks().elections();
+    outcome.records_acknowledged += site.workload().records;
+    outcome.commits_acknowledged += site.workload().commits;
+    outcome.transactions_committed += site.workload().transactions;
+    for (const std::string& server : site.servers()) {
+        outcome.power_losses += cluster.world.power_losses(server);
+    }
+}
+
 }  // namespace
 
 Cluster& Restores::add_cluster(const std::string& name, const Role& role) {
@@ -219,6 +232,25 @@ Result<Finding> Restores::restore_topic(Cluster& cluster, const std::string& top
     }
     TRY(cluster.write({order.new_name, 0}, {"new", order.new_name}));
     return with_context(context, check_logs(cluster, status.cut, logs, topic));
+}
+
+Outcome outcome_of(BucketWorld& shared, Restores& restores) {
+    World& world = shared.world;
+    Outcome outcome{
+        .violations = world.violations(),
+        .trace_hash = world.trace_hash(),
+        .events = world.trace().events(),
+        .details = fmt::format(", {} restores, {} partial cuts, {} objects, {} faults of the store",
+                               restores.checked(), restores.partial_cuts(),
+                               shared.bucket.objects.size(), shared.faults_of_store()),
+        .faults = shared.faults(),
+        .replays = shared.journals.replays(),
+        .situations = world.situations().counts(),
+        .virtual_seconds = static_cast<double>(world.now().since_start.count()) * 1e-9};
+    for (Cluster& cluster : restores.clusters()) {
+        add_counts(cluster, outcome);
+    }
+    return outcome;
 }
 
 Status confirm(Cluster& restored) {

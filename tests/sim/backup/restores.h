@@ -45,6 +45,8 @@ class Restores {
     std::size_t x_partial_cuts = 0;
 };
 
+// The violations, and the counts of all clusters.
+Outcome outcome_of(BucketWorld& shared, Restores& restores);
 // Ends the hold on retention and compaction.
 Status confirm(Cluster& restored);
 

@@ -232,6 +232,7 @@ Status CutOverStage::reverse() {
         }));
         count = wanted;
     }
+    TRY(check_tail_needs_consent());
     for (const auto& [place, cut] : x_cuts) {
         old.site.replica_checks().expect_rewind(place.topic);
     }
@@ -256,6 +257,29 @@ Status CutOverStage::reverse() {
     workload.is_writing = true;
     x_sites.source().workload().is_writing = true;
     return {};
+}
+
+// Compaction can hide where two logs part, so only the other topics have an exact count.
+Status CutOverStage::check_tail_needs_consent() {
+    const auto tailed = std::ranges::find_if(x_cuts, [this](const auto& cut) {
+        const LogImage& old = x_old_logs.at(cut.first);
+        return !old.is_compacted() && old.end > cut.second.cut_over_offset;
+    });
+    if (tailed == x_cuts.end()) {
+        return {};
+    }
+    const std::int64_t cut = tailed->second.cut_over_offset;
+    const std::string count = fmt::format("{} ({} from offset {})", tailed->first.to_string(),
+                                          x_old_logs.at(tailed->first).end - cut, cut);
+    kafka::AlterLinkRequest request = x_sites.creation(true);
+    request.remedy = std::to_underlying(kafka::LinkRemedy::none);
+    return x_sites.eventually("the reversal is refused for " + count, [&]() -> Status {
+        const Status answer = x_sites.copy().admin.alter_link(request);
+        if (answer) {
+            return fail(Errc::conflict, "it is accepted without --set-aside-tail");
+        }
+        return answer.error().message.contains(count) ? Status{} : answer;
+    });
 }
 
 Status CutOverStage::check_tail_is_kept(const LogImage& old) {

@@ -45,7 +45,7 @@ Status LinkedSites::eventually(std::string_view goal, const std::function<Status
         return {};
     }
     return fail(Errc::timed_out, fmt::format("waited in vain until {}: {}; {}", goal,
-                                             last.error().message, describe_link()));
+                                             last.error().message, x_copy->admin.describe_link()));
 }
 
 Outcome LinkedSites::outcome() {
@@ -69,27 +69,6 @@ Outcome LinkedSites::outcome() {
         }
     }
     return outcome;
-}
-
-std::string LinkedSites::describe_link() {
-    const Result<LinkStatus> status = x_copy->admin.link_status();
-    if (!status) {
-        return "no status: " + status.error().message;
-    }
-    std::string text = fmt::format("the link of {} is {}", x_copy->site.name(), status->state);
-    for (const auto& problem : status->problems) {
-        text += fmt::format("; {}: {}", problem.kind, problem.message);
-    }
-    for (const auto& topic : status->topics) {
-        text += fmt::format("; {} is {} with lag {} {}", topic.name, topic.state, topic.lag_records,
-                            topic.waiting_for);
-        for (const auto& partition : topic.partitions) {
-            if (!partition.problem.empty()) {
-                text += fmt::format(" ({}: {})", partition.index, partition.problem);
-            }
-        }
-    }
-    return text;
 }
 
 void LinkedSites::run_between(std::int64_t least_millis, std::int64_t most_millis) {
@@ -170,17 +149,13 @@ Status LinkedSites::order(const kafka::AlterLinkRequest& request) {
                       [&] { return x_copy->admin.alter_link(request); });
 }
 
-Status LinkedSites::create_link(bool is_reverse) {
+kafka::AlterLinkRequest LinkedSites::creation(bool is_reverse) {
     namespace setting = kafka::link_setting;
     kafka::AlterLinkRequest request = order_of(kafka::LinkAction::create);
     const auto set = [&](std::string_view name, std::string value) {
         request.settings.push_back({std::string(name), std::move(value)});
     };
-    std::vector<std::string> addresses;
-    for (const runtime::Endpoint& broker : x_source->site.bootstrap()) {
-        addresses.push_back(fmt::format("{}:{}", broker.host, broker.port));
-    }
-    set(setting::kSource, fmt::format("{}", fmt::join(addresses, ",")));
+    set(setting::kSource, x_source->site.address());
     set(setting::kTopics, "t-.*");
     set(setting::kGroups, "readers-.*");
     set(setting::kReplicationFactor, std::to_string(x_copy->site.broker_count()));
@@ -190,8 +165,9 @@ Status LinkedSites::create_link(bool is_reverse) {
     }
     if (is_reverse) {
         set(setting::kReverse, "true");
+        request.remedy = std::to_underlying(kafka::LinkRemedy::set_aside_tail);
     }
-    return order(request);
+    return request;
 }
 
 Status LinkedSites::stop_writing(ManagedSite& at) {

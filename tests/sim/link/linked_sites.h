@@ -52,7 +52,9 @@ class LinkedSites {
     // The same, and waits until the last pauses and resets are over.
     Status calm_down();
 
-    Status create_link(bool is_reverse);
+    // A reversed link may set tails aside.
+    kafka::AlterLinkRequest creation(bool is_reverse);
+    Status create_link(bool is_reverse) { return order(creation(is_reverse)); }
     kafka::AlterLinkRequest order_of(kafka::LinkAction action) const;
     Status order(const kafka::AlterLinkRequest& request);
     // Waits until the clients have finished what they had begun.
@@ -73,7 +75,6 @@ class LinkedSites {
     void for_each_route(const std::function<void(const std::string&, const std::string&)>& visit);
     Status check_equal();
     Status check_epochs(const LogImage& copied);
-    std::string describe_link();
 
     World& x_world;
     JournalChecks x_journals;

@@ -71,17 +71,18 @@ Status check_seal(const LogImage& log, const CutOver& cut) {
     }
     for (auto at = log.batches.find(cut.cut_over_offset); at != log.batches.end(); ++at) {
         const kafka::BatchView batch = view_of(at->second);
-        if (batch.is_control() && !batch.has_producer() && open.empty()) {
-            return {};
-        }
         const auto marker = kafka::read_end_transaction(batch);
-        if (!batch.is_control() || !marker || marker->commit) {
+        if (batch.is_control() && (!batch.has_producer() || !marker)) {
+            return difference(log, at->first, "the log has a control record that is no marker");
+        }
+        if (!open.empty() && (!batch.is_control() || marker->commit)) {
             break;
         }
         open.erase(batch.producer_id().value());
     }
-    return difference(log, cut.cut_over_offset,
-                      "the cut-over is not followed by abort markers and the clearing record");
+    return open.empty() ? Status{}
+                        : difference(log, cut.cut_over_offset,
+                                     "the cut-over is not followed by abort markers");
 }
 
 }  // namespace

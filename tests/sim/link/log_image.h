@@ -38,8 +38,8 @@ Status check_same_below(const LogImage& source, const LogImage& copy, std::int64
                         const std::vector<kafka::AbortedByLink>& aborted = {});
 // The records that were acknowledged for this partition are there, unless they were aborted.
 Status check_acknowledged(const LogImage& log, const std::vector<AcknowledgedEntry>& acknowledged);
-// The open transactions are aborted at the cut-over, and the clearing record follows. All of this
-// has a new leader epoch, and no later value occurs twice.
+// The cut-over aborts the open transactions, and writes nothing else. All that follows it has a new
+// leader epoch, and no later value occurs twice.
 Status check_cut_over(const LogImage& log, const CutOver& cut);
 
 }  // namespace millrace::sim::link

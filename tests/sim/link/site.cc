@@ -94,4 +94,12 @@ std::vector<runtime::Endpoint> Site::bootstrap() const {
     return endpoints;
 }
 
+std::string Site::address() const {
+    std::string text;
+    for (const runtime::Endpoint& endpoint : bootstrap()) {
+        text += (text.empty() ? "" : ",") + endpoint.to_string();
+    }
+    return text;
+}
+
 }  // namespace millrace::sim::link

@@ -102,6 +102,7 @@ class Site {
     const std::vector<std::string>& servers() const { return x_servers; }
     const std::vector<std::string>& clients() const { return x_clients; }
     std::vector<runtime::Endpoint> bootstrap() const;
+    std::string address() const;  // the same as the value of a setting
     SiteWorkload& workload() { return x_workload; }
     const SiteWorkload& workload() const { return x_workload; }
     ReplicaChecks& replica_checks() { return x_replica_checks; }

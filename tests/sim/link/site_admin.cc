@@ -209,6 +209,27 @@ Result<LinkStatus> SiteAdmin::link_status() {
     return std::move(links[0]);
 }
 
+std::string SiteAdmin::describe_link() {
+    const Result<LinkStatus> status = link_status();
+    if (!status) {
+        return "no status: " + status.error().message;
+    }
+    std::string text = fmt::format("the link of {} is {}", x_site.name(), status->state);
+    for (const auto& problem : status->problems) {
+        text += fmt::format("; {}: {}", problem.kind, problem.message);
+    }
+    for (const auto& topic : status->topics) {
+        text += fmt::format("; {} is {} with lag {} {}", topic.name, topic.state, topic.lag_records,
+                            topic.waiting_for);
+        for (const auto& partition : topic.partitions) {
+            if (!partition.problem.empty()) {
+                text += fmt::format(" ({}: {})", partition.index, partition.problem);
+            }
+        }
+    }
+    return text;
+}
+
 Result<kafka::MetadataResponse> SiteAdmin::metadata() {
     const kafka::MetadataRequest request{.topics = std::nullopt,
                                          .allow_auto_topic_creation = false};

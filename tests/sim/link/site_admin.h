@@ -37,8 +37,9 @@ class SiteAdmin {
     Result<std::int64_t> write(const Place& place, const Entry& entry);
     Status alter_link(const kafka::AlterLinkRequest& request);
 
-    // The site's only link, with its partitions.
+    // The site's only link, with its partitions. Errors: not_found if there is none.
     Result<LinkStatus> link_status();
+    std::string describe_link();  // for the report of a failure
     // Those of the topics under test. Errors: busy, if `needs_health` and some replica is not in sync.
     Result<std::map<Place, PartitionState>> partitions(bool needs_health = false);
     Result<std::int32_t> controller();

@@ -22,6 +22,7 @@ class Caller {
     }
 
     const runtime::Runtime& runtime() const { return x_client->runtime; }
+    kafka::ClusterClient& cluster() { return x_client->cluster; }
 
     // Runs the world until `begin`, which is called on the machine's loop, has given a result.
     template <class T, class Begin>
