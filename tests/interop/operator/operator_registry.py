@@ -167,7 +167,7 @@ class Logins(RegistryScenario):
         self.create_console_secrets()
         self.change(console={"enabled": True, "user": "till", "service": {"loginSecretName": "viewers", "tlsSecretName": "web"}})
         assert self.ask(REPLICAS[0], "/subjects/orders-value/versions", None, {"schema": order()}, key="till")[0] == 200
-        self.wait("the console logs in with its certificate", lambda: "orders-value" in self.ask("demo-console", "/api/schemas", VIEWER)[1])
+        self.wait("the console logs in with its key", lambda: "orders-value" in self.ask("demo-console", "/api/subjects", VIEWER)[1])
 
     def scrape(self):
         """Only a failed request makes a series with the status 5xx."""
