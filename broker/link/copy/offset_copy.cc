@@ -294,7 +294,7 @@ Job<admin::GroupOffsets> OffsetCopy::fetch_group(Round& round, kafka::BrokerId b
     }
     const auto fetched = co_await x_link.ask_source(admin::fetch_share_offsets({id}).to(broker));
     admin::GroupOffsets offsets = CO_TRY(admin::only(fetched));
-    const bool is_idle = std::ranges::count(round.found.active_groups, id) == 0;
+    const bool is_idle = round.is_final || std::ranges::count(round.found.active_groups, id) == 0;
     for (auto& [at, start] : offsets) {
         const std::int64_t* end = round.end_of(at.topic, at.partition.value());
         if (!start || start->offset < 0 || end == nullptr) {
@@ -302,9 +302,8 @@ Job<admin::GroupOffsets> OffsetCopy::fetch_group(Round& round, kafka::BrokerId b
         }
         const std::int32_t epoch = std::exchange(start->leader_epoch, -1);
         // The end is older than the lag, which leaves out finished records.
-        start->offset = start->lag == 0 ? *end : start->offset;
-        if ((is_idle || round.is_final) &&
-            std::max<std::int64_t>(start->lag, 0) < *end - start->offset) {
+        start->offset = is_idle && start->lag == 0 ? *end : start->offset;
+        if (is_idle && std::max<std::int64_t>(start->lag, 0) < *end - start->offset) {
             const auto first = co_await first_unfinished(
                 x_link, {id, round.topics.at(at.topic).source_id, at.partition.value()}, epoch);
             start->offset = std::max(start->offset, first.value_or(0));
