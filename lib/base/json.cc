@@ -167,7 +167,7 @@ struct OrderedBuilder {
         if (text.find_first_of(".eE") == std::string::npos) {
             return scalar(Kind::integer, text);
         }
-        return scalar(Kind::real, fractions == Fractions::exact ? text : java::to_text(value));
+        return scalar(Kind::real, fractions == Fractions::rounded ? java::to_text(value) : text);
     }
     bool string(const std::string& value) { return scalar(Kind::string, value); }
     static bool binary(Json::binary_t&) { return false; }

@@ -43,7 +43,7 @@ struct OrderedJson {
 
 // How a number with a fraction or an exponent is kept: rounded as Java's Double, or with all its
 // digits as Java's BigDecimal, which prints 1.50 as it is and 1e10 as 1E+10.
-enum class Fractions : std::uint8_t { rounded, exact };
+enum class Fractions : std::uint8_t { rounded, exact, as_given };
 
 // It has the limits and the errors of read_json, and is defined beside it.
 Result<OrderedJson> read_ordered_json(std::string_view text,

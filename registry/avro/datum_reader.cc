@@ -20,72 +20,12 @@
 namespace millrace::registry::avro {
 namespace {
 
-// How an integer stands for a time.
-struct TimeType {
-    enum class Form : std::uint8_t { date, time, local, instant };
-
-    std::string_view logical_type;
-    std::string_view connect_name;  // Debezium marks its times only with this property
-    Form form;
-    std::int64_t per_second;
-};
-
-constexpr TimeType kTimeTypes[] = {
-    {"date", "io.debezium.time.Date", TimeType::Form::date, 1},
-    {"time-millis", "io.debezium.time.Time", TimeType::Form::time, 1'000},
-    {"time-micros", "io.debezium.time.MicroTime", TimeType::Form::time, 1'000'000},
-    {"timestamp-millis", "", TimeType::Form::instant, 1'000},
-    {"timestamp-micros", "", TimeType::Form::instant, 1'000'000},
-    {"timestamp-nanos", "", TimeType::Form::instant, kNanosPerSecond},
-    {"local-timestamp-millis", "io.debezium.time.Timestamp", TimeType::Form::local, 1'000},
-    {"local-timestamp-micros", "io.debezium.time.MicroTimestamp", TimeType::Form::local, 1'000'000},
-    {"local-timestamp-nanos", "io.debezium.time.NanoTimestamp", TimeType::Form::local,
-     kNanosPerSecond},
-};
-
-std::optional<std::string> time_text(const TimeType& type, std::int64_t number) {
-    using enum TimeType::Form;
-    constexpr std::int64_t kDay = 86'400;
-    constexpr std::size_t kDateLength = 10;
-    if (type.form == date) {
-        const auto text =
-            std::in_range<std::int32_t>(number) ? date_time_text(number * kDay, 0) : std::nullopt;
-        return text ? std::optional(text->substr(0, kDateLength)) : std::nullopt;
-    }
-    const std::int64_t rest = number % type.per_second;
-    const std::int64_t seconds = number / type.per_second - (rest < 0 ? 1 : 0);
-    const std::int64_t fraction = rest < 0 ? rest + type.per_second : rest;
-    const auto text = date_time_text(seconds, fraction * (kNanosPerSecond / type.per_second));
-    if (!text || (type.form == time && (seconds < 0 || seconds >= kDay))) {
-        return std::nullopt;
-    }
-    return type.form == time ? text->substr(kDateLength + 1)
-                             : *text + (type.form == instant ? "Z" : "");
-}
-
-std::string readable_integer(const Type& type, std::int64_t number) {
-    const std::string_view logical = property_text(type, "logicalType");
-    const std::string_view connect = property_text(type, "connect.name");
-    for (const TimeType& known : kTimeTypes) {
-        if (logical == known.logical_type || (!connect.empty() && connect == known.connect_name)) {
-            if (const auto text = time_text(known, number)) {
-                return '"' + *text + '"';
-            }
-        }
-    }
-    return std::to_string(number);
-}
-
 std::string readable_bytes(const Type& type, std::string_view bytes) {
-    const std::string_view logical = property_text(type, "logicalType");
-    if (logical == "decimal" && !bytes.empty()) {
-        const std::string_view given = property_text(type, "scale").substr(0, 16);
-        const auto scale = parse_integer<std::int32_t>(given.empty() ? "0" : given);
-        if (auto text = scale ? decimal_text(bytes, *scale) : std::nullopt) {
-            return std::move(*text);
-        }
+    const auto scale = bytes.empty() ? std::nullopt : decimal_scale(type);
+    if (auto text = scale ? decimal_text(bytes, *scale) : std::nullopt) {
+        return std::move(*text);
     }
-    if (logical == "uuid" && bytes.size() == 16) {
+    if (property_text(type, "logicalType") == "uuid" && bytes.size() == 16) {
         const std::string hex = to_hex(as_bytes(bytes));
         return fmt::format(R"("{}-{}-{}-{}-{}")", hex.substr(0, 8), hex.substr(8, 4),
                            hex.substr(12, 4), hex.substr(16, 4), hex.substr(20));

@@ -1,9 +1,10 @@
 // From JSON to Avro's binary encoding.
 #include <fmt/format.h>
 
-#include <cmath>
+#include <algorithm>
 #include <utility>
 
+#include "lib/base/base64.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
@@ -12,25 +13,10 @@
 #include "registry/schema/binary.h"
 #include "registry/schema/conversion.h"
 #include "registry/schema/value_text.h"
+#include "registry/state/content.h"
 
 namespace millrace::registry::avro {
 namespace {
-
-struct DecimalType {
-    std::size_t precision = 0;
-    std::int32_t scale = 0;
-};
-
-std::optional<DecimalType> decimal_of(const Type& type) {
-    if (property_text(type, "logicalType") != "decimal") {
-        return std::nullopt;
-    }
-    const auto precision =
-        parse_integer<std::uint16_t>(property_text(type, "precision").substr(0, 16));
-    const std::string_view given = property_text(type, "scale").substr(0, 16);
-    const auto scale = parse_integer<std::uint8_t>(given.empty() ? "0" : given);
-    return precision > 0 && scale ? std::optional(DecimalType{*precision, *scale}) : std::nullopt;
-}
 
 // Whether the value is of the kind of JSON that stands for the type.
 bool has_shape_of(const Type& type, const OrderedJson& value) {
@@ -41,12 +27,13 @@ bool has_shape_of(const Type& type, const OrderedJson& value) {
             return value.kind == OrderedJson::Kind::boolean;
         case Kind::int32:
         case Kind::int64:
+            return value.is_number() || time_in(type, value.text);
         case Kind::float32:
         case Kind::float64:
-            return value.is_number();
+            return value.is_number() || real_bits(value, sizeof(double));
         case Kind::bytes:
         case Kind::fixed:
-            return value.is_string() || (value.is_number() && decimal_of(type));
+            return value.is_string() || (value.is_number() && decimal_scale(type));
         case Kind::string:
         case Kind::enumeration:
             return value.is_string();
@@ -76,50 +63,50 @@ Result<std::string> bytes_in(const OrderedJson& value) {
     return bytes;
 }
 
-// The number has passed through a double, which keeps 15 digits.
-Result<std::string> unscaled_bytes(const OrderedJson& value, std::int32_t scale, std::size_t size) {
-    constexpr std::size_t kSizeMax = 64;
-    const double factor = std::pow(10.0, scale);
-    const double unscaled = std::round(value.number() * factor);
-    if (std::abs(unscaled) >= 1e15 || unscaled / factor != value.number()) {
-        return wrong_value(
-            fmt::format("bytes, or a number that has {} places and at most 15 digits with them",
-                        scale),
-            value);
+// The precision also shows most texts that were not meant as the bytes of a decimal.
+Result<std::string> decimal_in(const Type& type, const OrderedJson& value, bool is_number) {
+    constexpr std::int32_t kSizeMax = 64;
+    const std::int32_t scale = *decimal_scale(type);
+    const auto precision =
+        parse_integer<std::size_t>(property_text(type, "precision").substr(0, 16));
+    auto bytes = is_number ? decimal_bytes(value.text, scale) : TRY(bytes_in(value));
+    if (!bytes) {
+        return wrong_value(fmt::format("a number with {} places", scale), value);
     }
-    std::string bytes;
-    for (auto rest = static_cast<std::int64_t>(unscaled);
-         bytes.empty() || rest != (bytes[0] < 0 ? -1 : 0) ||
-         bytes.size() < std::min(size, kSizeMax);
-         rest >>= 8) {
-        bytes.insert(0, 1, static_cast<char>(rest));
-    }
-    return bytes;
-}
-
-// As bytes, the text "12.34" is a decimal of twelve digits. The precision shows most such mistakes.
-Result<std::string> bytes_for(const Type& type, const OrderedJson& value) {
-    const auto decimal = decimal_of(type);
-    if (!decimal) {
-        return bytes_in(value);
-    }
-    const auto size = static_cast<std::size_t>(type.kind == Kind::fixed ? type.size : 0);
-    std::string bytes =
-        TRY(value.is_number() ? unscaled_bytes(value, decimal->scale, size) : bytes_in(value));
-    if (trim_text(decimal_text(bytes, 0).value_or(""), "-").size() > decimal->precision) {
+    const auto digits = decimal_text(*bytes, 0);
+    if (precision > 0U && (digits ? trim_text(*digits, "-").size() > precision : is_number)) {
         return wrong_value(
             fmt::format(
                 "a decimal of at most {} digits, as its bytes or as a number without quotes",
-                decimal->precision),
+                *precision),
             value);
     }
-    return bytes;
+    while (is_number && std::ssize(*bytes) < std::min(type.size, kSizeMax)) {
+        bytes->insert(0, 1, (bytes->front() & 0x80) != 0 ? '\xff' : '\0');
+    }
+    return *std::move(bytes);
+}
+
+// Base64, or the text of a UUID.
+Result<std::string> readable_bytes_in(const Type& type, const OrderedJson& value) {
+    if (const auto id =
+            property_text(type, "logicalType") == "uuid" ? parse_guid(value.text) : std::nullopt) {
+        return std::string(id->begin(), id->end());
+    }
+    if (auto bytes = from_base64(value.text); bytes && value.text.size() % 4 == 0) {
+        return *std::move(bytes);
+    }
+    return wrong_value("bytes in Base64", value);
 }
 
 class DatumWriter {
  public:
+    explicit DatumWriter(const EncodeOptions& options) : x_options(options) {}
+
     Result<std::string> run(const Type& type, const OrderedJson& value) {
-        return x_data.finish(write(type, value));
+        return type.kind == Kind::bytes && has_shape_of(type, value)
+                   ? bytes_of(type, value)
+                   : x_data.finish(write(type, value));
     }
 
  private:
@@ -167,8 +154,41 @@ class DatumWriter {
         UNREACHABLE();
     }
 
-    Result<std::string> bytes_of(const Type& type, const OrderedJson& value) const {
-        return x_is_in_default && value.is_string() ? bytes_in(value) : bytes_for(type, value);
+    void doubt(const OrderedJson& value) {
+        if (!x_options.style && x_options.doubt != nullptr && x_options.doubt->empty()) {
+            const std::string text =
+                value_excerpt(value) + " is taken as one byte for each character";
+            *x_options.doubt = x_data.finish(fail(Errc::malformed, text)).error().message;
+        }
+    }
+
+    Result<std::string> bytes_of(const Type& type, const OrderedJson& value) {
+        const std::string& text = value.text;
+        if (value.is_string() && (x_is_in_default || text.empty())) {
+            return bytes_in(value);
+        }
+        const bool is_readable = x_options.style == JsonStyle::readable;
+        if (decimal_scale(type)) {
+            if (value.is_string() &&
+                std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; })) {
+                // As bytes, "12.34" is an amount of twelve digits.
+                if (!x_options.style && text.contains('.') && decimal_bytes(text, scale_of(text))) {
+                    return wrong_value("a number without quotes, or the property json.style",
+                                       value);
+                }
+                doubt(value);
+            }
+            return decimal_in(type, value, is_readable || value.is_number());
+        }
+        auto readable = readable_bytes_in(type, value);
+        if (is_readable ||
+            (readable && type.kind == Kind::fixed && std::ssize(*readable) == type.size)) {
+            return readable;
+        }
+        if (readable && type.kind == Kind::bytes) {
+            doubt(value);
+        }
+        return bytes_in(value);
     }
     void write_long(std::int64_t number) { append_varint(x_data.out(), to_zigzag(number)); }
     void write_count(std::size_t count) { write_long(static_cast<std::int64_t>(count)); }
@@ -178,7 +198,8 @@ class DatumWriter {
     }
 
     Status write_integer(const Type& type, const OrderedJson& value) {
-        const auto number = parse_integer<std::int64_t>(whole_digits(value));
+        const auto number = value.is_string() ? time_in(type, value.text)
+                                              : parse_integer<std::int64_t>(whole_digits(value));
         if (!number || (type.kind == Kind::int32 && !std::in_range<std::int32_t>(*number))) {
             return wrong_value(type.describe(), value);
         }
@@ -250,7 +271,10 @@ class DatumWriter {
 
     Status write_union(const Type& type, const OrderedJson& value) {
         TRY(x_data.spend(type.parts.size() / 4));
-        if (!x_is_in_default && value.is_object() && value.children.size() == 1) {
+        const auto fits = [&](const Type* branch) { return has_shape_of(*branch, value); };
+        const bool is_bare = x_is_in_default || (x_options.style == JsonStyle::readable &&
+                                                 std::ranges::any_of(type.parts, fits));
+        if (!is_bare && value.is_object() && value.children.size() == 1) {
             for (std::size_t at = 0; at < type.parts.size(); ++at) {
                 if (branch_name(*type.parts[at]) == value.children[0].key) {
                     write_count(at);
@@ -289,16 +313,17 @@ class DatumWriter {
                                                  value_excerpt(value), unicode::excerpt(names)));
     }
 
+    const EncodeOptions& x_options;
     Conversion x_data;
     bool x_is_in_default = false;  // a default never names the branch of a union
 };
 
 }  // namespace
 
-Result<std::string> write_datum(const Type& type, std::string_view json) {
-    const OrderedJson value = TRY(read_record_json(json));
-    return type.kind == Kind::bytes && has_shape_of(type, value) ? bytes_for(type, value)
-                                                                 : DatumWriter().run(type, value);
+Result<std::string> write_datum(const Type& type, std::string_view json,
+                                const EncodeOptions& options) {
+    const OrderedJson value = TRY(read_record_json(json, Fractions::as_given));
+    return DatumWriter(options).run(type, value);
 }
 
 }  // namespace millrace::registry::avro

@@ -60,11 +60,6 @@ class HttpRegistryClient final : public RegistryClient {
                 std::make_unique<runtime::UrlClient>(loop, network, std::move(options)));
         }
     }
-    ~HttpRegistryClient() override {
-        for (const auto& [number, attempt] : x_attempts) {
-            x_loop.cancel(attempt.deadline);
-        }
-    }
 
     const ClientSettings& settings() const override { return x_settings; }
 
@@ -105,9 +100,9 @@ class HttpRegistryClient final : public RegistryClient {
         // This also covers the wait for a connection of the pool, and an answer that trickles.
         attempt.deadline = x_loop.run_after(
             x_settings.http.pool.connect_timeout + x_settings.http.silence_max,
-            [this, number, &address] {
+            x_life.guard([this, number, &address] {
                 end(number, fail(Errc::timed_out, address.origin + ": no answer in time"));
-            });
+            }));
         x_servers[attempt.server]->request(std::move(request),
                                            [this, number](Result<runtime::HttpResponse> answer) {
                                                end(number, std::move(answer));
@@ -134,18 +129,11 @@ class HttpRegistryClient final : public RegistryClient {
             start(std::move(attempt));
         } else if (attempt.failures / x_servers.size() <= x_settings.retries &&
                    body.error().code != Errc::timed_out) {
-            start_after_pause(std::move(attempt));
+            x_loop.run_after(x_settings.retry_wait,
+                             x_life.guard([this, attempt] { start(attempt); }));
         } else {
             attempt.then(std::move(body));
         }
-    }
-
-    void start_after_pause(Attempt attempt) {
-        const std::uint64_t number = ++x_started;
-        attempt.deadline = x_loop.run_after(x_settings.retry_wait, [this, number] {
-            start(std::move(x_attempts.extract(number).mapped()));
-        });
-        x_attempts.emplace(number, std::move(attempt));
     }
 
     runtime::Loop& x_loop;
@@ -154,6 +142,7 @@ class HttpRegistryClient final : public RegistryClient {
     std::size_t x_preferred = 0;  // the server that answered last
     std::uint64_t x_started = 0;
     std::map<std::uint64_t, Attempt> x_attempts;  // bounded by the queues of the HTTP clients
+    runtime::Life x_life;
 };
 
 }  // namespace

@@ -59,6 +59,17 @@ Result<SchemaAnswer> read_schema_answer(const Result<std::string>& body) {
                         .guid = guid != nullptr ? *guid : ""};
 }
 
+Status check_rules(std::string_view rule_set) {
+    const OrderedJson rules = read_object(rule_set).value_or(OrderedJson());
+    for (const char* const kind : {"domainRules", "encodingRules"}) {
+        if (const auto* const list = rules.find(kind); list != nullptr && !list->children.empty()) {
+            return fail(Errc::invalid_argument,
+                        "it has rules for its writers, which the tool cannot execute");
+        }
+    }
+    return {};
+}
+
 std::string id_target(const SchemaId& id, std::string_view subject) {
     if (!id.guid.empty()) {
         return "/schemas/guids/" + runtime::percent_encode(id.guid);

@@ -24,6 +24,9 @@ struct SchemaAnswer {
 // Passes on the error of a request. Errors: invalid_argument (the server is no registry).
 Result<SchemaAnswer> read_schema_answer(const Result<std::string>& body);
 
+// Refuses rules for writers, without which a field that is to be encrypted would be in the clear.
+Status check_rules(std::string_view rule_set);
+
 // Targets for RegistryClient.
 std::string id_target(const SchemaId& id, std::string_view subject);
 std::string subject_target(std::string_view subject);

@@ -211,7 +211,7 @@ class JsonCodec final : public Codec {
         return {};
     }
 
-    Documents x_documents;
+    Documents x_documents{true};  // a stored schema may have faults
     Graph x_graph;
 };
 

@@ -2,11 +2,11 @@
 // numbers and without zeros, as the libraries do, so that equal keys have equal bytes.
 #include <fmt/format.h>
 
+#include <deque>
 #include <map>
 #include <utility>
 
 #include "lib/base/base64.h"
-#include "lib/base/iso8601.h"
 #include "registry/protobuf/message_codec.h"
 #include "registry/schema/binary.h"
 #include "registry/schema/value_text.h"
@@ -81,34 +81,6 @@ Result<std::string> sized_content(const FieldType& field, const OrderedJson& val
     return std::move(*bytes);
 }
 
-struct SecondsAndNanos {
-    std::int64_t seconds = 0;
-    std::int64_t nanos = 0;
-};
-
-// Removes the fraction of a second from the text, and returns it in nanoseconds.
-std::int64_t take_nanos(std::string& text) {
-    const std::size_t point = text.find('.');
-    if (point == std::string::npos) {
-        return 0;
-    }
-    std::string digits =
-        text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
-    text.erase(point, digits.size() + 1);
-    digits.resize(9, '0');
-    return parse_integer<std::int64_t>(digits).value_or(0);
-}
-
-Result<SecondsAndNanos> timestamp_in(const OrderedJson& value) {
-    std::string text = value.text;
-    const std::int64_t nanos = take_nanos(text);
-    const auto whole = parse_iso8601(value.text) ? parse_iso8601(text) : std::nullopt;
-    if (!whole || !date_time_text(whole->millis / 1000, nanos)) {
-        return wrong_value(R"(a time such as "2026-01-31T12:34:56Z")", value);
-    }
-    return SecondsAndNanos{whole->millis / 1000, nanos};
-}
-
 Result<SecondsAndNanos> duration_in(const OrderedJson& value) {
     std::string text = value.text;
     const std::int64_t nanos = take_nanos(text);
@@ -145,6 +117,21 @@ bool leaves_unset(const FieldType& field, const OrderedJson& value) {
         is_null_value(field) ||
         (field.message_type() != nullptr && json_form_of(*field.message_type()) == JsonForm::value);
     return value.kind == OrderedJson::Kind::null && (field.is_repeated() || !holds_null);
+}
+
+// The JSON object for the readable form of a decimal or a date. It is empty for anything else.
+std::string fields_of_readable(const pb::Descriptor& type, const OrderedJson& value) {
+    if (type.full_name() == "confluent.type.Decimal") {
+        const std::int32_t scale = scale_of(value.text);
+        const auto bytes = decimal_bytes(value.text, scale);
+        return bytes ? fmt::format(R"({{"value":"{}","scale":{}}})", to_base64(*bytes), scale) : "";
+    }
+    const auto parts = split_text(value.text, '-', 3);
+    const auto part = [&](std::size_t at) { return parse_integer<std::uint16_t>(parts[at]); };
+    return type.full_name() == "google.type.Date" && parts.size() == 3 && part(0) &&
+                   part(1).value_or(UINT16_MAX) <= 12 && part(2).value_or(UINT16_MAX) <= 31
+               ? fmt::format(R"({{"year":{},"month":{},"day":{}}})", *part(0), *part(1), *part(2))
+               : "";
 }
 
 class MessageWriter {
@@ -198,11 +185,9 @@ class MessageWriter {
             case JsonForm::value:
                 return write_member(type, value_member_for(value), value, {});
             case JsonForm::timestamp:
-                write_time(TRY(timestamp_in(value)));
-                return {};
             case JsonForm::duration:
-                write_time(TRY(duration_in(value)));
-                return {};
+                return value.is_object() ? write_object(type, value, nullptr)
+                                         : write_time(type, value);
             case JsonForm::field_mask:
                 return write_paths(value);
             case JsonForm::any:
@@ -210,16 +195,27 @@ class MessageWriter {
             case JsonForm::object:
                 break;
         }
-        return write_object(type, value, nullptr);
+        const std::string fields = value.is_object() ? "" : fields_of_readable(type, value);
+        if (fields.empty()) {
+            return write_object(type, value, nullptr);
+        }
+        return write_object(type, x_spelled.emplace_back(TRY(read_ordered_json(fields))), nullptr);
     }
 
-    void write_time(SecondsAndNanos time) {
-        for (const auto& [number, part] : {std::pair(1, time.seconds), std::pair(2, time.nanos)}) {
+    Status write_time(const pb::Descriptor& type, const OrderedJson& value) {
+        const auto time = json_form_of(type) == JsonForm::duration ? TRY(duration_in(value))
+                                                                   : instant_in(value.text);
+        if (!time) {
+            return wrong_value(R"(a time such as "2026-01-31T12:34:56Z")", value);
+        }
+        for (const auto& [number, part] :
+             {std::pair(1, time->seconds), std::pair(2, time->nanos)}) {
             if (part != 0) {
                 write_tag(number, WireType::varint);
                 write_bits(WireType::varint, static_cast<std::uint64_t>(part));
             }
         }
+        return {};
     }
 
     Status write_paths(const OrderedJson& value) {
@@ -243,6 +239,12 @@ class MessageWriter {
         }
         const OrderedJson* const url = value.find("@type");
         const pb::Descriptor* const type = url == nullptr ? nullptr : type_at_url(any, url->text);
+        const OrderedJson* const content =
+            value.children.size() == 2 ? value.find("value") : nullptr;
+        if (type == nullptr && url != nullptr && content != nullptr) {
+            TRY(write_member(any, 1, *url, url->key));
+            return write_member(any, 2, *content, content->key);
+        }
         if (type == nullptr) {
             return fail(Errc::malformed,
                         "@type must name a message of the schema or of its imports");
@@ -251,8 +253,7 @@ class MessageWriter {
         const std::size_t start = begin_sized(2);
         if (json_form_of(*type) == JsonForm::object) {
             TRY(write_object(*type, value, url));
-        } else if (const OrderedJson* const content = value.find("value");
-                   content != nullptr && value.children.size() == 2) {
+        } else if (content != nullptr) {
             TRY(write_content(*type, *content));
         } else {
             return fail(Errc::malformed,
@@ -402,13 +403,14 @@ class MessageWriter {
     }
 
     Conversion x_data;
+    std::deque<OrderedJson> x_spelled;  // the place of an error points into them
     std::map<const pb::Descriptor*, FieldIndex> x_indexes;
 };
 
 }  // namespace
 
 Result<std::string> write_message(const pb::Descriptor& type, std::string_view json) {
-    const OrderedJson value = TRY(read_record_json(json));
+    const OrderedJson value = TRY(read_record_json(json, Fractions::as_given));
     return MessageWriter().run(type, value);
 }
 

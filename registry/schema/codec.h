@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -43,6 +44,10 @@ using MessageIndexes = std::vector<std::int32_t>;
 struct EncodeOptions {
     MessageIndexes indexes;
     bool validates = true;  // whether JSON is checked against its JSON Schema
+    // Avro's bytes look alike in both styles. If none is given, they are taken in the standard one,
+    // and `doubt`, while it is empty, gets a field that seems to be meant otherwise.
+    std::optional<JsonStyle> style;
+    std::string* doubt = nullptr;
 };
 
 // It never changes, so several threads may use it at once. Only Protobuf looks at the indexes.
@@ -54,7 +59,7 @@ class Codec {
     // Returns JSON on one line, in valid UTF-8.
     virtual Result<std::string> decode(std::string_view payload, const MessageIndexes& indexes,
                                        const DecodeOptions& options) const = 0;
-    // Takes JSON in the standard style.
+    // Takes JSON in either style.
     virtual Result<std::string> encode(std::string_view json,
                                        const EncodeOptions& options) const = 0;
 

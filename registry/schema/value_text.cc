@@ -9,7 +9,9 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "lib/base/iso8601.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/base/time.h"
 #include "lib/base/unicode.h"
 #include "registry/schema/codec.h"
@@ -63,6 +65,45 @@ std::optional<std::string> decimal_text(std::string_view unscaled, std::int32_t 
     return std::string(digits.rbegin(), digits.rend());
 }
 
+std::int32_t scale_of(std::string_view number) {
+    const std::size_t end = std::min(number.find_first_of("eE"), number.size());
+    const std::string_view power = end < number.size() ? number.substr(end + 1) : "0";
+    const std::size_t point = number.find('.');
+    return static_cast<std::int32_t>(point < end ? end - point - 1 : 0) -
+           parse_integer<std::int16_t>(trim_text(power, "+")).value_or(INT16_MAX);
+}
+
+std::optional<std::string> decimal_bytes(std::string_view number, std::int32_t scale) {
+    constexpr std::int64_t kDigitsMax = 400;
+    const std::int64_t zeros = std::int64_t{scale} - scale_of(number);
+    if (std::ssize(number) + std::abs(zeros) > kDigitsMax ||
+        number.find_first_of(" \t\r\n") != std::string_view::npos ||
+        !read_ordered_json(number).value_or(OrderedJson()).is_number()) {
+        return std::nullopt;
+    }
+    std::string digits(number.substr(0, number.find_first_of("eE")));
+    std::erase_if(digits, [](char c) { return c < '0' || c > '9'; });
+    const auto kept =
+        static_cast<std::size_t>(std::max<std::int64_t>(std::ssize(digits) + zeros, 0));
+    if (digits.find_first_not_of('0', kept) != std::string::npos) {
+        return std::nullopt;
+    }
+    digits.resize(kept, '0');
+    std::string bytes((kept / 2) + 1, '\0');  // the least significant one first
+    for (const char digit : digits) {
+        int carry = number.starts_with('-') ? '0' - digit : digit - '0';
+        for (char& byte : bytes) {
+            carry += static_cast<std::uint8_t>(byte) * 10;
+            byte = static_cast<char>(carry);
+            carry >>= 8;
+        }
+    }
+    while (bytes.size() > 1 && bytes.back() == ((bytes.end()[-2] & 0x80) != 0 ? '\xff' : '\0')) {
+        bytes.pop_back();
+    }
+    return std::string(bytes.rbegin(), bytes.rend());
+}
+
 std::string fraction_text(std::int64_t nanos) {
     std::string text = nanos == 0 ? "" : fmt::format(".{:09}", nanos);
     while (text.ends_with("000")) {
@@ -82,6 +123,28 @@ std::optional<std::string> date_time_text(std::int64_t seconds, std::int64_t nan
     return text + fraction_text(nanos);
 }
 
+std::int64_t take_nanos(std::string& text) {
+    const std::size_t point = text.find('.');
+    if (point == std::string::npos) {
+        return 0;
+    }
+    std::string digits =
+        text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
+    text.erase(point, digits.size() + 1);
+    digits.resize(9, '0');
+    return parse_integer<std::int64_t>(digits).value_or(0);
+}
+
+std::optional<SecondsAndNanos> instant_in(std::string text) {
+    const bool is_valid = parse_iso8601(text).has_value();
+    const std::int64_t nanos = take_nanos(text);
+    const auto whole = is_valid ? parse_iso8601(text) : std::nullopt;
+    if (!whole || !date_time_text(whole->millis / 1000, nanos)) {
+        return std::nullopt;
+    }
+    return SecondsAndNanos{whole->millis / 1000, nanos};
+}
+
 std::size_t count_json_values(std::string_view text) {
     std::size_t count = 0;
     bool is_in_string = false;
@@ -98,7 +161,7 @@ std::size_t count_json_values(std::string_view text) {
     return count;
 }
 
-Result<OrderedJson> read_record_json(std::string_view text) {
+Result<OrderedJson> read_record_json(std::string_view text, Fractions fractions) {
     // The parser would take a zero byte for the end of the text.
     if (text.contains('\0')) {
         return fail(Errc::malformed, "it is not JSON: it has a zero byte");
@@ -107,7 +170,7 @@ Result<OrderedJson> read_record_json(std::string_view text) {
         return fail(Errc::too_large,
                     fmt::format("the JSON has more than {} fields and items", kJsonElementsMax));
     }
-    return with_context("the JSON cannot be read", read_ordered_json(text));
+    return with_context("the JSON cannot be read", read_ordered_json(text, fractions));
 }
 
 std::string whole_digits(const OrderedJson& value) {

@@ -52,11 +52,15 @@ void check_record(fuzz::Input input) {
         const MessageIndexes indexes = take_message_indexes(*framed).value_or(MessageIndexes());
         check_decoding(*schema->codec, framed->payload, indexes);
     }
-    if (const auto payload = schema->codec->encode(data, {})) {
+    std::string doubt;
+    const auto style = data.size() % 2 == 0 ? std::optional(JsonStyle::readable) : std::nullopt;
+    if (const auto payload = schema->codec->encode(data, {.style = style, .doubt = &doubt})) {
         // A Protobuf schema can redefine well-known types, and have defaults that are not UTF-8.
         const bool may_misfit = parts[0].contains("package") || parts[0].contains("default =") ||
                                 parts[0].contains("default=");
-        CHECK(check_decoding(*schema->codec, *payload, {}) || may_misfit);
+        // Only the readable style shows a time that is out of range.
+        CHECK(check_decoding(*schema->codec, *payload, {}) || may_misfit ||
+              data.contains("seconds") || data.contains("nanos"));
     } else {
         check_line(payload.error().message);
     }

@@ -44,6 +44,15 @@ std::string_view guess_schema_type(std::string_view text) {
     return is_json_schema ? registry::kJsonType : registry::kAvroType;
 }
 
+Result<std::optional<registry::JsonStyle>> json_style(const SchemaProperties& properties) {
+    const auto name = properties.text("json.style");
+    if (name && name != "readable" && name != "standard") {
+        return fail(Errc::invalid_argument, "json.style must be standard or readable");
+    }
+    using enum registry::JsonStyle;
+    return name ? std::optional(name == "readable" ? readable : standard) : std::nullopt;
+}
+
 // Encodes the keys or the values.
 class PartEncoder {
  public:
@@ -70,6 +79,7 @@ class PartEncoder {
                 return use_plain_serializer(*name);
             }
         }
+        x_options.style = TRY(json_style(x_properties));
         if (property("rule.set")) {
             return refuse("rule.set", "the tool cannot execute rules");
         }
@@ -102,8 +112,15 @@ class PartEncoder {
             return {};
         }
         const std::string_view text = as_text(*data);
+        x_options.doubt = x_doubt.empty() ? &x_doubt : nullptr;
         x_bytes = TRY(x_integer_size > 0 ? big_endian(text, x_integer_size)
                                          : x_schema.codec->encode(text, x_options));
+        if (x_options.doubt != nullptr && !x_doubt.empty()) {
+            fmt::print(
+                stderr,
+                "WARNING: {}; give --property json.style=readable for numbers and Base64, or json.style=standard\n",
+                x_doubt);
+        }
         // Confluent's serializer writes Avro's null as a tombstone.
         const bool is_null = x_schema.type == registry::kAvroType && java::trim(text) == "null";
         data = is_null ? std::nullopt : std::optional(as_bytes(x_bytes));
@@ -174,21 +191,8 @@ class PartEncoder {
         return with_context(full_name("schema"), registry::Content::read(request));
     }
 
-    // Without its rules, such as the encryption of a field, a record would be written in the clear.
-    Status check_rules(std::string_view rule_set) const {
-        const OrderedJson rules = registry::read_object(rule_set).value_or(OrderedJson());
-        for (const char* const kind : {"domainRules", "encodingRules"}) {
-            if (const OrderedJson* const list = rules.find(kind);
-                list != nullptr && !list->children.empty()) {
-                return refuse("schema",
-                              "it has rules for its writers, which the tool cannot execute");
-            }
-        }
-        return {};
-    }
-
     Status use(registry::SchemaAnswer answer) {
-        TRY(check_rules(answer.content.rules));
+        TRY(with_context(full_name("schema"), registry::check_rules(answer.content.rules)));
         x_schema = TRY(with_context(
             full_name("schema"),
             answer.id > 0 && answer.subject.empty()
@@ -270,7 +274,7 @@ class PartEncoder {
                 return fail(Errc::malformed, "the answer of the schema registry holds no id");
             }
             // A new version inherits the rules of the one before it.
-            TRY(check_rules(registry::json_in(*answer, "ruleSet")));
+            TRY(registry::check_rules(registry::json_in(*answer, "ruleSet")));
             x_source.id = number;
             x_source.guid.clear();
         }
@@ -297,6 +301,7 @@ class PartEncoder {
     registry::SchemaAnswer x_source;
     registry::RecordSchema x_schema;
     std::string x_prefix;
+    std::string x_doubt;
     std::string x_bytes;
 };
 

@@ -25,8 +25,8 @@ constexpr std::string_view kDecodingProperties[] = {"print.schema.ids", "schema.
                                                     "preserve.json.field.name",
                                                     "json.fail.invalid.schema"};
 constexpr std::string_view kEncodingProperties[] = {
-    "auto.register", "auto.register.schemas", "use.latest.version",
-    "use.schema.id", "normalize.schemas",     "json.fail.invalid.schema"};
+    "auto.register",     "auto.register.schemas",    "use.latest.version", "use.schema.id",
+    "normalize.schemas", "json.fail.invalid.schema", "json.style"};
 // Each of these follows "key." or "value.".
 constexpr std::string_view kPartProperties[] = {
     "schema", "schema.file", "schema.id", "schema.full.name", "schema.id.serializer",

@@ -27,8 +27,8 @@ struct Tried {
         const auto json = schema.codec->decode(payload, {}, options);
         return swapped(json ? *json : json.error().message, '"', '\'');
     }
-    std::string encode(const std::string& json) const {
-        const auto payload = schema.codec->encode(swapped(json, '\'', '"'), {});
+    std::string encode(const std::string& json, const EncodeOptions& options = {}) const {
+        const auto payload = schema.codec->encode(swapped(json, '\'', '"'), options);
         return payload ? *payload : swapped(payload.error().message, '"', '\'');
     }
     std::string standard(const std::string& json) const { return decode(encode(json)); }
@@ -79,7 +79,7 @@ TEST_CASE("An Avro decimal is taken as a number, and never rounded") {
     REQUIRE_THAT(tried.encode("{'f':'12.34'}"), Contains("without quotes"));
     REQUIRE_THAT(tried.encode("{'f':10000}"), Contains("at most 6 digits"));
     REQUIRE_THAT(tried.encode("{'f':0.125}"), Contains("2 places"));
-    REQUIRE_THAT(tried.encode("{'f':1e300}"), Contains("15 digits"));
+    REQUIRE_THAT(tried.encode("{'f':1e300}"), Contains("at most 6 digits"));
 }
 
 TEST_CASE("Avro unions are taken with or without the name of the branch") {
@@ -107,6 +107,58 @@ TEST_CASE("The readable style shows the logical types of Avro") {
             "'1969-12-31T23:59:59.999999Z'");
     REQUIRE(shown("'long','logicalType':'timestamp-millis'", "9223372036854775807") ==
             "9223372036854775807");
+}
+
+TEST_CASE("Avro's writer takes what the readable style shows") {
+    const std::pair<std::string, std::string> shown[] = {
+        {"'int','logicalType':'date'", "'1969-12-31'"},
+        {"'long','logicalType':'time-micros'", "'23:59:59.000001'"},
+        {"'long','logicalType':'timestamp-millis'", "'2023-11-14T22:13:20.053Z'"},
+        {"'long','logicalType':'timestamp-nanos'", "'1677-09-21T00:12:43.145224192Z'"},
+        {"'long','connect.name':'io.debezium.time.MicroTimestamp'", "'1969-12-31T23:59:59.999999'"},
+        {"'bytes','logicalType':'decimal','precision':38,'scale':9",
+         "-12345678901234567890123456789.123456789"},
+        {"'fixed','name':'U','size':16,'logicalType':'uuid'",
+         "'00112233-4455-6677-8899-aabbccddeeff'"},
+        {"'fixed','name':'F','size':2", "'/wA='"},
+        {"'double'", "'NaN'"},
+        {"'double'", "-0.0"}};
+    for (const auto& [type, value] : shown) {
+        const std::string json = "{'f':" + value + "}";
+        REQUIRE(avro_field("['null',{'type':" + type + "}]").readable(json) == json);
+    }
+    const EncodeOptions readable{.style = JsonStyle::readable};
+    REQUIRE(avro_field("'bytes'").encode("{'f':'YWI='}", readable) == "\4ab");
+    REQUIRE(
+        avro_field("['int',{'type':'map','values':'int'}]").encode("{'f':{'int':1}}", readable) ==
+        "\2\2\6int\2\0"s);
+    REQUIRE_THAT(avro_field("{'type':'long','logicalType':'timestamp-millis'}")
+                     .encode("{'f':'2023-11-14T22:13:20.0531Z'}"),
+                 Contains("expected long"));
+}
+
+TEST_CASE("Text never becomes an Avro decimal without a word") {
+    const Tried tried =
+        avro_field("{'type':'bytes','logicalType':'decimal','precision':18,'scale':2}");
+    REQUIRE_THAT(tried.encode("{'f':'12.34'}"), Contains("field f: expected a number"));
+    REQUIRE(tried.encode("{'f':'12.34'}", {.style = JsonStyle::readable}) == "\4\4\xd2");
+    REQUIRE(tried.encode("{'f':'12.34'}", {.style = JsonStyle::standard}) == "\n12.34");
+    REQUIRE_THAT(tried.encode("{'f':'n/a'}", {.style = JsonStyle::readable}), Contains("a number"));
+    std::string doubt;
+    REQUIRE(tried.encode("{'f':'n/a'}", {.doubt = &doubt}) == "\6n/a");
+    REQUIRE_THAT(doubt, Contains("field f: "));
+}
+
+TEST_CASE("Protobuf's writer takes what the readable style shows") {
+    const std::array<std::string, 3> shown[] = {
+        {"confluent.type.Decimal", "confluent/type/decimal", "-12345678901234567890.50"},
+        {"google.type.Date", "google/type/date", "'2024-02-29'"},
+        {"google.protobuf.Timestamp", "google/protobuf/timestamp", "{'seconds':1,'nanos':-1}"},
+        {"google.protobuf.Any", "google/protobuf/any", "{'@type':'x/Other','value':'CAE='}"}};
+    for (const auto& [type, file, value] : shown) {
+        const std::string json = "{'f':" + value + "}";
+        REQUIRE(proto(type + " f=1;", file).readable(json) == json);
+    }
 }
 
 TEST_CASE("Avro data that does not fit gets a reason") {
