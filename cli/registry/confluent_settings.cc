@@ -127,6 +127,8 @@ class ConfluentReader {
         options.may_write_unfenced = true;
         options.may_be_elected =
             lower_case(take("master.eligibility", take("leader.eligibility", "true"))) == "true";
+        options.validates_new_schemas = lower_case(take("schema.validate.new.schemas")) != "false";
+        options.serves_old_clients = lower_case(take("old.clients")) == "true";
         options.joins_at_start = true;
         options.may_change_modes = lower_case(take("mode.mutability", "true")) == "true";
         return {};

@@ -20,8 +20,9 @@ std::unique_ptr<registry::Server> make_registry(EventRunner& runner, runtime::Ne
                                  {.avro = registry::parse_avro,
                                   .stored_avro = registry::parse_stored_avro,
                                   .json = registry::parse_json_schema,
+                                  .stored_json = registry::parse_stored_json,
                                   .protobuf = registry::parse_protobuf,
-                                  .serialize_protobuf = registry::serialized_protobuf});
+                                  .stored_protobuf = registry::parse_stored_protobuf});
 }
 
 Result<runtime::Endpoint> listen_for_callers(registry::Server& server, runtime::Network& callers,

@@ -11,6 +11,7 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/saved_text.h"
 #include "lib/base/text.h"
+#include "lib/kafka/acl.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/host_name.h"
 #include "lib/sasl/scram.h"
@@ -31,16 +32,17 @@ constexpr std::array kRegistryOptions{
     Option{
         "confluent-group", "name",
         "The group of Confluent's registry; default schema-registry. Nothing is written while it has members."},
+    Option{"old-clients", "", "Leave out of answers what Java clients before 6.2 cannot read."},
     Option{"port", "number", "The port to listen on; default 8081."},
     Option{
         "listen", "address",
-        "The address to listen on; default 127.0.0.1. Any but a loopback address needs --login-mechanism or --no-login."},
+        "The address to listen on; default 127.0.0.1. Any but a loopback address needs logins or --no-login."},
     Option{
         "advertised-address", "host[:port]",
         "Where the other replicas reach this one; default the address of --listen, or the name of this machine."},
     Option{
         "login-mechanism", "name",
-        "Ask for the name and password of a Kafka user, and check them with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."},
+        "Ask for the name and password of a Kafka user, and check them with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. OAUTHBEARER, alone or after a comma, takes tokens."},
     Option{"login-server", "host:port,...",
            "The listener at which passwords are checked; default that of --bootstrap-server."},
     Option{
@@ -54,6 +56,10 @@ constexpr std::array kRegistryOptions{
     Option{"tls-key", "file", "The PEM key of that certificate."},
     Option{"tls-ca", "file",
            "The PEM authorities of the other replicas' certificates; default those of the system."},
+    Option{"tls-client-ca", "file",
+           "Let callers log in by a certificate of these PEM authorities."},
+    Option{"user-from-common-name", "", "Such a user is the certificate's CN, not its subject."},
+    Option{"super-users", "User:name;...", "Those of these users who need no ACL."},
     Option{"no-tls", "", "Take passwords over plain HTTP beyond loopback."},
 };
 constexpr Usage kRegistryUsage{
@@ -76,20 +82,22 @@ Status check_combination(const Options& options) {
         return misuse("--bootstrap-server is required");
     }
     const bool has_tls = options.has("tls-certificate");
-    if (has_tls != options.has("tls-key") || (options.has("tls-ca") && !has_tls)) {
+    const bool has_mtls = options.has("tls-client-ca");
+    if (has_tls != options.has("tls-key") || ((options.has("tls-ca") || has_mtls) && !has_tls)) {
         return misuse("TLS needs both --tls-certificate and --tls-key");
     }
     if (has_tls && options.has("no-tls")) {
         return misuse("--no-tls and --tls-certificate exclude each other");
     }
-    const auto mechanism = options.text("login-mechanism");
-    if (mechanism && options.has("no-login")) {
-        return misuse("--no-login and --login-mechanism exclude each other");
+    const bool has_logins = options.has("login-mechanism") || has_mtls;
+    if (has_logins && options.has("no-login")) {
+        return misuse("--no-login excludes --login-mechanism and --tls-client-ca");
     }
-    if (mechanism && *mechanism != "PLAIN" && sasl::find_scram(*mechanism) == nullptr) {
-        return misuse("--login-mechanism must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+    if (!has_mtls && (options.has("super-users") || options.has("user-from-common-name"))) {
+        return misuse("--super-users and --user-from-common-name need --tls-client-ca");
     }
-    if (!mechanism && (options.has("login-server") || options.has("admin-login-file"))) {
+    if ((options.has("login-server") && !options.has("login-mechanism")) ||
+        (options.has("admin-login-file") && !has_logins)) {
         return misuse("--login-server and --admin-login-file need --login-mechanism");
     }
     if (options.has("login-server") != options.has("login-config")) {
@@ -98,7 +106,7 @@ Status check_combination(const Options& options) {
     if (is_loopback_host(options.text_or("listen", kRegistryHost)) || options.has("no-login")) {
         return {};
     }
-    if (!mechanism) {
+    if (!has_logins) {
         return misuse(
             "other machines can reach this address; give --login-mechanism, or let them all in with --no-login");
     }
@@ -129,12 +137,37 @@ Result<tls::Settings> registry_tls(const Options& options) {
     if (options.text("tls-certificate") != options.text("tls-key")) {
         pem += "\n" + TRY(read_text_file(options.text_or("tls-certificate", "")));
     }
+    if (const auto file = options.text("tls-client-ca")) {
+        std::string trusted = TRY(read_text_file(*file)) + "\n";
+        trusted += TRY(read_text_file(options.text_or("tls-ca", *file)));
+        return tls::Settings{.key_store = {.text = pem},
+                             .trust_store = {.text = trusted},
+                             .client_auth = tls::ClientAuth::requested};
+    }
     return tls::Settings{.key_store = {.text = pem},
                          .trust_store = {.path = options.text_or("tls-ca", "")}};
 }
 
 Status read_login_options(const Options& options, registry::Options& to) {
-    to.login_mechanism = options.text_or("login-mechanism", "");
+    const auto mechanisms = options.text("login-mechanism");
+    for (const auto name :
+         mechanisms ? split_text(*mechanisms, ',') : std::vector<std::string_view>()) {
+        if (name == "OAUTHBEARER") {
+            to.takes_tokens = true;
+        } else if (to.login_mechanism.empty() &&
+                   (name == "PLAIN" || sasl::find_scram(name) != nullptr)) {
+            to.login_mechanism = name;
+        } else {
+            return fail(
+                Errc::invalid_argument,
+                "--login-mechanism must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, or OAUTHBEARER, or one of each");
+        }
+    }
+    const auto users = kafka::parse_principals(options.text_or("super-users", ""));
+    if (!users) {
+        return fail(Errc::invalid_argument, "--super-users must have the form User:name;User:name");
+    }
+    to.super_users = *users;
     if (const auto servers = options.text("login-server")) {
         to.login_bootstrap = TRY(with_context("--login-server", parse_bootstrap(*servers)));
         const Config properties = TRY(
@@ -165,6 +198,10 @@ Result<RegistryPlan> registry_plan(const Options& options) {
     if (options.has("tls-certificate")) {
         plan.read_tls = [&options] { return registry_tls(options); };
     }
+    if (options.has("tls-client-ca")) {
+        plan.user_name = options.has("user-from-common-name") ? &tls::Certificate::common_name
+                                                              : &tls::Certificate::subject;
+    }
     registry::Options& to = plan.options;
     to.bootstrap = TRY(parse_bootstrap(*options.text("bootstrap-server")));
     const Config properties =
@@ -172,6 +209,7 @@ Result<RegistryPlan> registry_plan(const Options& options) {
     to.kafka = TRY(cluster_options(properties));
     to.topic = options.text_or("topic", to.topic);
     TRY(with_context("--topic", kafka::check_topic_name(to.topic)));
+    to.serves_old_clients = options.has("old-clients");
     to.confluent_group = options.text_or("confluent-group", to.confluent_group);
     TRY(read_login_options(options, to));
     to.replication_factor = static_cast<std::int16_t>(

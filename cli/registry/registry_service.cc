@@ -36,6 +36,16 @@ class RegistryCertificate {
     }
     const std::shared_ptr<tls::ReloadingContext>& context() const { return x_context; }
 
+    registry::Certified peer_of(const runtime::Stream& stream, const RegistryPlan& plan) const {
+        const tls::Session* const session = tls::session_of(stream);
+        if (session == nullptr || !session->peer) {
+            return {};
+        }
+        tls::Certificate own = x_context->current()->certificates().front();
+        own.not_after = session->peer->not_after;  // the replicas see a renewal at different times
+        return {*session->peer.*plan.user_name, own == *session->peer};
+    }
+
  private:
     std::string x_content;
     std::shared_ptr<tls::ReloadingContext> x_context;
@@ -58,6 +68,9 @@ Status serve_registry(RegistryPlan plan) {
         return listener.has_tls ? *secure : runner.network();
     };
     plan.options.has_tls = plan.listeners.front().has_tls;
+    if (plan.user_name != nullptr) {
+        plan.options.read_certificate = [&](auto& of) { return certificate.peer_of(of, plan); };
+    }
     const auto server = make_registry(runner, network_of(plan.listeners.front()), plan.options);
     for (const RegistryListener& listener : plan.listeners) {
         const auto local =

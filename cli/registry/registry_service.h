@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/tls/certificate.h"
 #include "lib/tls/settings.h"
 #include "registry/server/options.h"
 
@@ -20,6 +21,8 @@ struct RegistryPlan {
     registry::Options options;
     // It is set if a listener has TLS, and is called again and again to find renewed certificates.
     std::function<Result<tls::Settings>()> read_tls;
+    // The part of a caller's certificate that names its user. Null: it is no login.
+    std::string tls::Certificate::* user_name = nullptr;
     std::string_view port_option = "--port";  // for messages
     std::string_view announcement;            // printed when the topic has been read
 };

@@ -31,6 +31,8 @@ class Election {
     jobs::Job<bool> is_member(std::string member);
     // Whether the group has elected a writer with another URL.
     bool has_deposed(const std::string& url) const { return x_writer && x_writer->url != url; }
+    bool is_writer() const { return x_writer && x_writer->is_self; }
+    bool misses_writer() const { return x_jobs.size() > 0 && (!x_writer || x_writer->url.empty()); }
     // Lets the others elect a writer without waiting for this replica's session to end.
     jobs::Job<> leave();
 

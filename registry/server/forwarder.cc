@@ -14,7 +14,9 @@ runtime::HttpRequest forwarded(runtime::HttpRequest request, std::int32_t genera
     runtime::HttpHeaders headers{{"content-type", "application/json"},
                                  {kForwardedHeader, undecoded_path(request)},
                                  {kGenerationHeader, std::to_string(generation)}};
-    headers.insert(request.headers.extract("authorization"));
+    for (const char* name : {"authorization", "user-agent", kCallerHeader, kUnknownMembersHeader}) {
+        headers.insert(request.headers.extract(name));
+    }
     request.headers = std::move(headers);
     return request;
 }

@@ -14,6 +14,8 @@ namespace millrace::registry {
 
 // The generation of the group in which the sender took the receiver for the writer.
 inline constexpr const char* kGenerationHeader = "x-millrace-generation";
+// The user whose certificate the sender has checked, percent-encoded.
+inline constexpr const char* kCallerHeader = "x-millrace-caller";
 
 class Forwarder {
  public:

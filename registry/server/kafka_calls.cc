@@ -18,6 +18,18 @@ kafka::ClusterClientOptions brisk(kafka::ClusterClientOptions options) {
     return options;
 }
 
+jobs::Job<FoundTopic> find_topic(kafka::ClusterClient& cluster, std::string name) {
+    CO_TRY(co_await jobs::Future<>(
+        [&](auto then) { cluster.refresh(std::vector{name}, std::move(then)); }));
+    if (cluster.view().brokers().empty()) {
+        co_return fail(Errc::connection_lost, "the broker does not know its cluster yet");
+    }
+    const kafka::ClusterView::Topic* const topic = cluster.view().topic(name);
+    co_return topic == nullptr || topic->error == kafka::ErrorCode::unknown_topic_or_partition
+        ? FoundTopic()
+        : *topic;
+}
+
 Status check_code(kafka::ErrorCode code, std::string_view action) {
     if (code == kafka::ErrorCode::none) {
         return {};

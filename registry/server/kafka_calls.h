@@ -10,8 +10,14 @@ namespace millrace::registry {
 namespace admin = kafka::admin;
 using admin::ask;
 
+inline constexpr std::int32_t kFetchBytes = 1 << 20;
+
 // The client of a server, whose own callers wait: it gives up sooner than that of a tool.
 kafka::ClusterClientOptions brisk(kafka::ClusterClientOptions options);
+
+// Fresh metadata, or nothing if the topic does not exist.
+using FoundTopic = std::optional<kafka::ClusterView::Topic>;
+jobs::Job<FoundTopic> find_topic(kafka::ClusterClient& cluster, std::string name);
 
 // Turns an error code into a message that begins with `action`.
 Status check_code(kafka::ErrorCode code, std::string_view action);

@@ -18,6 +18,7 @@ class LogReplay {
     // before which the position stays.
     Status take(const kafka::FetchResponseTopicPartition& fetched, Instant now);
 
+    void remember_id(std::string_view of, std::int32_t id) { x_state.remember_id(of, id); }
     const State& state() const { return x_state; }
     // The offset of the next record.
     std::int64_t position() const { return x_position; }

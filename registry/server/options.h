@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "lib/kafka/client/cluster_client.h"
+#include "lib/kafka/principal.h"
 
 namespace millrace::registry {
 
@@ -21,6 +22,12 @@ struct WebAccess {
     bool admits_proxies = false;
 };
 
+// Whom the certificate of a connection shows. The user is empty without one.
+struct Certified {
+    std::string user;
+    bool is_replica = false;  // it is the certificate that this replica has too
+};
+
 struct Options {
     std::vector<runtime::Endpoint> bootstrap;
     kafka::ClusterClientOptions kafka;
@@ -29,6 +36,8 @@ struct Options {
     std::int16_t replication_factor = 3;
     // The level where no configuration is stored.
     std::string default_compatibility = "BACKWARD";
+    bool validates_new_schemas = true;
+    bool serves_old_clients = false;
     // Whether it writes without transactions to a cluster that is too small for a transaction log.
     bool may_write_unfenced = false;
     bool may_be_elected = true;
@@ -38,8 +47,12 @@ struct Options {
     bool may_change_modes = true;
     // Nothing is written while this group has members.
     std::string confluent_group = "schema-registry";
-    // The SASL mechanism with which the brokers check a caller's password. Empty: no login.
+    // The SASL mechanism with which the brokers check a caller's password. Empty: none.
     std::string login_mechanism;
+    bool takes_tokens = false;  // which the brokers check with OAUTHBEARER
+    // It is set if callers may log in by a certificate.
+    std::function<Certified(const runtime::Stream&)> read_certificate;
+    std::vector<kafka::Principal> super_users;  // among those callers
     // The listener at which passwords are checked. Empty: `bootstrap`, with the options `kafka`.
     std::vector<runtime::Endpoint> login_bootstrap;
     kafka::ClusterClientOptions login_kafka;
@@ -54,6 +67,7 @@ struct Options {
     // It does not connect to Kafka before its first request.
     bool starts_on_demand = false;
 
+    bool has_logins() const { return !login_mechanism.empty() || takes_tokens || read_certificate; }
     // The name of the group that elects the writer, and the writer's transactional id.
     std::string writer_name() const { return "millrace-registry-" + topic; }
 };

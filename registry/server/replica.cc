@@ -11,10 +11,10 @@ namespace {
 
 constexpr Duration kForwardRetry = 250ms;
 constexpr Duration kCatchUpTime = 2s;
+constexpr Duration kTendingPause = 5s;
 constexpr int kWriteTries = 3;
-// Even with the longest names, these fit into a batch with a change, and those into one without.
+// Even with the longest names, so many fit into a batch with a change.
 constexpr std::size_t kMarksWithChangeMax = 10;
-constexpr std::size_t kMarksAloneMax = 200;
 
 bool is_from_a_non_writer(const Reply& reply) {
     const auto body = reply.status == 500 ? read_object(reply.body) : OrderedJson();
@@ -46,8 +46,7 @@ Replica::Replica(runtime::Loop& loop, runtime::Network& network, runtime::Networ
       x_reader(loop, network, options),
       x_writer(loop, network, options, x_reader),
       x_election(loop, network, options),
-      x_logins(options.login_mechanism.empty() ? nullptr
-                                               : std::make_unique<Logins>(loop, network, options)),
+      x_logins(options.has_logins() ? std::make_unique<Logins>(loop, network, options) : nullptr),
       x_write_ended(loop),
       x_pause(loop),
       x_forwarder(loop, peers, options.has_tls),
@@ -55,24 +54,52 @@ Replica::Replica(runtime::Loop& loop, runtime::Network& network, runtime::Networ
     if (options.joins_at_start) {
         x_election.start();
     }
+    x_tending.start(tend_topic(), [](const Status&) {});
 }
 
-jobs::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer) {
+jobs::Job<> Replica::tend_topic() {
+    for (;;) {
+        const Status tended = co_await x_writer.tend(x_loop.now() + kTendingPause);
+        x_is_topic_healthy = tended.has_value();
+        if (!tended && is_ready()) {
+            log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
+                        "The check of the topic has failed: {}", tended.error().message);
+        }
+        (void)co_await x_pause.wait(kTendingPause);
+    }
+}
+
+void Replica::add_metrics(runtime::MetricText& out) const {
+    std::size_t schemas = 0;
+    for (const auto& [context, ids] : x_reader.state().contexts()) {
+        schemas += ids.size();
+    }
+    out.single("millrace_registry_ready", "1 if the topic has been read.", is_ready());
+    out.single("millrace_registry_topic_healthy", "0 if the topic is unreadable or not compacted.",
+               x_is_topic_healthy);
+    out.single("millrace_registry_is_writer", "1 on the elected replica.", x_election.is_writer());
+    out.single("millrace_registry_writer_missing", "1 while an election has found no writer.",
+               x_election.misses_writer());
+    out.single("millrace_registry_subjects", "Subjects.", x_reader.state().subjects().size());
+    out.single("millrace_registry_schemas", "Ids that have a schema.", schemas);
+}
+
+jobs::Job<Reply> Replica::serve(runtime::HttpRequest http, std::string peer, Certified certified) {
     Request request{.http = std::move(http), .deadline = x_loop.now() + kRequestTime};
     // Probes ask for the root, which shows only whether the topic has been read.
     if (x_logins && request.http.path != "/") {
         auto session =
-            co_await x_logins->log_in(request.http.headers["authorization"], request.deadline);
+            co_await x_logins->log_in(request.http.headers, std::move(certified), request.deadline);
         if (!session && session.error().code == Errc::invalid_argument) {
             log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
                         "A request from {} is refused: {}", peer, session.error().message);
             co_return refusal(Code::unauthenticated,
-                              "This registry needs the name and password of a Kafka user");
+                              "This registry needs the credentials of a Kafka user");
         }
         request.session = CO_TRY(with_context("cannot check the login", std::move(session)));
     } else {
-        request.http.headers.erase(
-            "authorization");  // a password is forwarded only if it is needed
+        request.http.headers.erase("authorization");  // it is forwarded only if it is needed
+        request.http.headers.erase(kCallerHeader);
     }
     auto call = Call::read(request.http);
     if (!call) {
@@ -94,11 +121,13 @@ jobs::Job<Decision> Replica::evaluate(const Request& request, bool may_write) {
         if (!x_reader.is_loaded()) {
             CO_TRY(co_await x_reader.catch_up(request.deadline));
         }
-        Rights rights =
-            request.session ? Rights(request.session->operations, x_options.topic) : Rights();
+        Rights rights = request.session ? Rights(request.session->operations, x_options.topic,
+                                                 x_reader.state(), request.call)
+                                        : Rights();
         Decision decision =
             decide({x_reader.state(), request.call, rights, findings ? &*findings : nullptr,
-                    may_write, x_options.default_compatibility});
+                    may_write, x_options.default_compatibility, x_options.validates_new_schemas,
+                    x_options.serves_old_clients});
         if (!rights.unknown().empty()) {
             CO_TRY(with_context("cannot check the user's rights",
                                 co_await x_logins->learn(*request.session, rights.unknown())));

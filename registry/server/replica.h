@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "lib/metrics/metric_text.h"
 #include "registry/api/decision.h"
 #include "registry/server/election.h"
 #include "registry/server/examiner.h"
@@ -22,7 +23,8 @@ class Replica {
             const Options& options, const Formats& formats);
 
     // Errors: why the cluster could not be used. All other failures are replies.
-    jobs::Job<Reply> serve(runtime::HttpRequest http, std::string peer);
+    jobs::Job<Reply> serve(runtime::HttpRequest http, std::string peer, Certified certified);
+    void add_metrics(runtime::MetricText& out) const;
     bool is_ready() const { return x_reader.is_loaded(); }
     jobs::Job<> leave() { return x_election.leave(); }
 
@@ -34,6 +36,7 @@ class Replica {
         Instant deadline;
     };
 
+    jobs::Job<> tend_topic();
     jobs::Job<Decision> evaluate(const Request& request, bool may_write);
     // Writes nothing, and refuses only after it has caught up.
     jobs::Job<Decision> evaluate_current(const Request& request);
@@ -53,6 +56,8 @@ class Replica {
     jobs::Signal x_pause;
     Forwarder x_forwarder;
     Examiner x_examiner;
+    bool x_is_topic_healthy = true;
+    jobs::Jobs x_tending;
 };
 
 }  // namespace millrace::registry

@@ -8,6 +8,7 @@
 #include "lib/base/ip_address.h"
 #include "lib/base/text.h"
 #include "lib/http/http_server.h"
+#include "lib/metrics/metrics.h"
 #include "registry/server/replica.h"
 
 namespace millrace::registry {
@@ -47,15 +48,6 @@ bool needs_preflight(const runtime::HttpRequest& request) {
            (type != request.headers.end() && split_text(type->second, ';')[0].ends_with("json"));
 }
 
-void send_reply(runtime::HttpResponder& responder, runtime::HttpHeaders headers, Reply reply) {
-    headers["content-type"] = "application/vnd.schemaregistry.v1+json";
-    headers["x-content-type-options"] = "nosniff";
-    if (reply.status == 401) {
-        headers["www-authenticate"] = "Basic realm=\"Millrace\", charset=\"UTF-8\"";
-    }
-    responder.send(reply.status, std::move(headers), std::move(reply.body));
-}
-
 class HttpRegistry final : public Server {
  public:
     HttpRegistry(runtime::Loop& loop, runtime::Network& peers, runtime::Network& brokers,
@@ -72,7 +64,7 @@ class HttpRegistry final : public Server {
         auto http = runtime::make_http_server(
             x_loop, callers,
             {.connections_max = kConnectionsMax, .body_bytes_max = kRequestBytesMax});
-        const bool checks_host = is_loopback_host(at.host) && x_options.login_mechanism.empty();
+        const bool checks_host = is_loopback_host(at.host) && !x_options.has_logins();
         TRY(http->start(
             at, [this, checks_host](const runtime::HttpRequest& request, const auto& responder) {
                 take(request, responder, checks_host);
@@ -99,6 +91,27 @@ class HttpRegistry final : public Server {
             x_replica = std::make_unique<Replica>(x_loop, x_brokers, x_peers, x_options, x_formats);
         }
         return *x_replica;
+    }
+
+    void send_reply(runtime::HttpResponder& responder, runtime::HttpHeaders headers, Reply reply) {
+        ++x_replies[reply.status];
+        headers["content-type"] = "application/vnd.schemaregistry.v1+json";
+        headers["x-content-type-options"] = "nosniff";
+        if (reply.status == 401) {
+            headers["www-authenticate"] = "Basic realm=\"Millrace\", charset=\"UTF-8\"";
+        }
+        responder.send(reply.status, std::move(headers), std::move(reply.body));
+    }
+
+    void send_metrics(runtime::HttpResponder& responder) {
+        runtime::MetricText out;
+        replica().add_metrics(out);
+        out.single("millrace_registry_open_requests", "Unanswered requests.", x_requests.size());
+        out.family("millrace_registry_requests_total", "Answers by their HTTP status.");
+        for (const auto& [status, count] : x_replies) {
+            out.sample(runtime::label("status", std::to_string(status)), count);
+        }
+        responder.send(200, {}, out.text() + x_process.to_prometheus_text());
     }
 
     jobs::Job<> finish() {
@@ -151,9 +164,15 @@ class HttpRegistry final : public Server {
             send_reply(*responder, permission, {});
             return;
         }
+        if (request.method == "GET" && request.path == "/metrics") {
+            return send_metrics(*responder);
+        }
+        const Certified certified = x_options.read_certificate && responder->stream() != nullptr
+                                        ? x_options.read_certificate(*responder->stream())
+                                        : Certified();
         const std::size_t bytes = request.body.size();
         x_open_bytes += bytes;
-        x_requests.start(replica().serve(request, responder->peer().host),
+        x_requests.start(replica().serve(request, responder->peer().host, certified),
                          [this, responder, permission, bytes](Result<Reply> reply) {
                              x_open_bytes -= bytes;
                              send_reply(*responder, permission,
@@ -169,6 +188,10 @@ class HttpRegistry final : public Server {
     Formats x_formats;
     bool x_is_stopping = false;
     std::size_t x_open_bytes = 0;
+    runtime::Metrics x_process{"millrace-registry"};
+    // By status. A rate misses the first event of a series that did not exist before.
+    std::map<int, std::uint64_t> x_replies{{200, 0}, {401, 0}, {403, 0}, {409, 0},
+                                           {422, 0}, {500, 0}, {503, 0}};
     jobs::Signal x_request_ended;
     std::unique_ptr<Replica> x_replica;
     jobs::Jobs x_requests;

@@ -10,7 +10,6 @@ namespace millrace::registry {
 namespace {
 
 constexpr std::int32_t kFetchWaitMs = 1000;
-constexpr std::int32_t kFetchBytes = 1 << 20;
 constexpr Duration kReadRetry = 100ms;
 constexpr Duration kRoundTime = 1s;
 constexpr Duration kIdleTime = 3600s;
@@ -40,25 +39,28 @@ TopicReader::TopicReader(runtime::Loop& loop, runtime::Network& network, const O
 
 jobs::Job<std::optional<TopicReader::Leadership>> TopicReader::locate(
     kafka::ClusterClient& cluster) {
-    CO_TRY(co_await jobs::Future<>(
-        [&](auto then) { cluster.refresh(std::vector{x_options.topic}, std::move(then)); }));
-    const kafka::ClusterView::Topic* const topic = cluster.view().topic(x_options.topic);
-    if (topic == nullptr || topic->error == kafka::ErrorCode::unknown_topic_or_partition) {
-        if (x_leadership) {
-            co_return fail(
-                Errc::not_found,
-                "it has been deleted; restore it, because a registry that starts without it gives out its ids again");
-        }
-        if (cluster.view().brokers().empty()) {
-            co_return fail(Errc::connection_lost, "the broker does not know its cluster yet");
-        }
+    const auto topic = CO_TRY(co_await find_topic(cluster, x_options.topic));
+    if (!topic && x_leadership) {
+        co_return fail(
+            Errc::not_found,
+            "it has been deleted; restore it, or restart the registry to go on without its schemas");
+    }
+    if (!topic) {
         co_return std::nullopt;
     }
     CO_TRY(check_code(topic->error, "its metadata is refused"));
-    if (topic->partitions.size() != 1) {
-        co_return fail(
-            Errc::invalid_argument,
-            fmt::format("it has {} partitions, and must have one", topic->partitions.size()));
+    if (topic->partitions.empty()) {
+        co_return fail(Errc::not_found, "it has no partition yet");
+    }
+    // Registries write to the first partition only, so further ones do no harm while they are empty.
+    for (std::int32_t other = 1; other < std::ssize(topic->partitions); ++other) {
+        auto call = admin::list_offset({x_options.topic, kafka::PartitionId(other)}, {});
+        const auto end = CO_TRY(admin::only(co_await ask(cluster, std::move(call))));
+        if (end.offset > 0) {
+            co_return fail(
+                Errc::invalid_argument,
+                "it has records beyond partition 0; copy all into a topic with one partition");
+        }
     }
     co_return Leadership{topic->id, topic->partitions.begin()->second.newest_epoch.value()};
 }
@@ -119,6 +121,10 @@ jobs::Job<> TopicReader::take_over(Leadership found) {
                         x_options.topic);
         }
         x_replay.restart(start);
+        // Compaction does not move the start of a log, so records with unknown ids are deleted.
+        if (start > 0) {
+            remember_id("*", static_cast<std::int32_t>(kEpochJump * kIdsPerEpoch));
+        }
         x_is_loaded = false;
         x_must_reload = false;
     }

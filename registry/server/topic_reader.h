@@ -29,6 +29,7 @@ class TopicReader {
     bool is_loaded() const { return x_is_loaded; }
     // Nothing until the topic has been found.
     const std::optional<Leadership>& leadership() const { return x_leadership; }
+    void remember_id(std::string_view of, std::int32_t id) { x_replay.remember_id(of, id); }
 
     // Ends when the state has all that was committed before this call.
     jobs::Job<> catch_up(Instant deadline);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "lib/base/log.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/text.h"
 #include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/admin/groups.h"
@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::int32_t kTransactionTimeMs = 30'000;
 constexpr std::int32_t kBrokerTimeMs = 8000;
+constexpr Duration kLedgerRetry = 60s;
 constexpr std::size_t kReplicasForQuorum = 3;
 
 kafka::ErrorCode adding_error(const kafka::AddPartitionsToTxnResponse& response) {
@@ -80,9 +81,11 @@ jobs::Job<std::optional<std::size_t>> TopicWriter::broker_number(std::string nam
     co_return parse_integer<std::size_t>(text);
 }
 
-jobs::Job<> TopicWriter::create_topic() {
-    CO_TRY(co_await jobs::Future<>(
-        [&](auto then) { x_cluster.refresh(std::vector<std::string>(), std::move(then)); }));
+jobs::Job<> TopicWriter::create_topic(std::string name) {
+    const auto known = CO_TRY(co_await find_topic(x_cluster, name));
+    if (known) {
+        co_return {};
+    }
     const std::size_t running = x_cluster.view().brokers().size();
     auto replicas = static_cast<std::size_t>(x_options.replication_factor);
     if (running < replicas) {
@@ -94,16 +97,16 @@ jobs::Job<> TopicWriter::create_topic() {
                 fmt::format(
                     "the topic {} is to be created with {} replicas, and the number of "
                     "running brokers is {}; start the others, or lower the registry's replication factor",
-                    x_options.topic, std::min(*usual, replicas), running));
+                    name, std::min(*usual, replicas), running));
         }
         log_warning(
             kLogComponent,
             "The topic {} is created with the replication factor {}; raise it when there are more brokers",
-            x_options.topic, running);
+            name, running);
         replicas = running;
     }
     const admin::NewTopic topic{
-        .name = x_options.topic,
+        .name = name,
         .num_partitions = 1,
         .replication_factor = static_cast<std::int16_t>(replicas),
         .configs = {{"cleanup.policy", "compact"},
@@ -114,15 +117,12 @@ jobs::Job<> TopicWriter::create_topic() {
     const kafka::ErrorCode code = admin::refusal_of(admin::check_all(created));
     co_return code == kafka::ErrorCode::topic_already_exists
         ? Status()
-        : check_code(code, "cannot create the topic " + x_options.topic);
+        : check_code(code, "cannot create the topic " + name);
 }
 
 jobs::Job<bool> TopicWriter::has_transactions() {
-    const std::string log = "__transaction_state";
-    CO_TRY(co_await jobs::Future<>(
-        [&](auto then) { x_cluster.refresh(std::vector{log}, std::move(then)); }));
-    const kafka::ClusterView::Topic* const known = x_cluster.view().topic(log);
-    if (known != nullptr && known->error != kafka::ErrorCode::unknown_topic_or_partition) {
+    const auto log = CO_TRY(co_await find_topic(x_cluster, "__transaction_state"));
+    if (log) {
         co_return true;
     }
     const std::size_t running = x_cluster.view().brokers().size();
@@ -145,20 +145,72 @@ jobs::Job<bool> TopicWriter::has_transactions() {
     co_return false;
 }
 
-jobs::Job<> TopicWriter::check_compacted() {
+jobs::Job<> TopicWriter::keep_compacted() {
     const std::string policy = CO_TRY(co_await read_setting("cleanup.policy", std::nullopt));
-    if (policy != "compact") {
-        co_return fail(Errc::unsupported,
-                       fmt::format("the topic {} could lose schemas; set its cleanup.policy to "
-                                   "compact",
-                                   x_options.topic));
+    if (policy == "compact") {
+        co_return {};
+    }
+    const admin::ConfigEdits edits{{"cleanup.policy", "compact"}};
+    auto call = admin::alter_configs({{{admin::ConfigType::topic, x_options.topic}, edits}});
+    const Status mended = admin::only(co_await ask(x_cluster, std::move(call)));
+    const std::string danger = fmt::format("the topic {} could lose schemas by cleanup.policy={}",
+                                           x_options.topic, policy);
+    CO_TRY(with_context(danger + "; set it to compact, which the registry cannot", mended,
+                        Errc::unsupported));
+    log_warning(kLogComponent, "The policy is now compact, because {}", danger);
+    co_return {};
+}
+
+jobs::Job<> TopicWriter::fill_ledger() {
+    const HighestIds ids = x_reader.state().marks().highest();
+    for (auto records = x_ledger.lacking(ids); !records.empty(); records = x_ledger.lacking(ids)) {
+        if (x_ledger.ids().empty()) {
+            CO_TRY(co_await create_topic(x_ledger.place().topic));
+        }
+        const Producer plain{.sequence = -1, .is_transactional = false};
+        CO_TRY(co_await produce(x_ledger.place().topic, plain, records));
+        for (const Record& record : records) {
+            x_ledger.take(record.key, *record.value);
+        }
     }
     co_return {};
 }
 
+jobs::Job<> TopicWriter::try_filling_ledger() {
+    if (x_loop.now() < x_ledger_retry) {
+        co_return {};
+    }
+    if (const Status filled = co_await fill_ledger(); !filled) {
+        x_ledger_retry = x_loop.now() + kLedgerRetry;
+        log_warning(kLogComponent, "Ids could be given out again if {} were lost: {}",
+                    x_options.topic, filled.error().message);
+    }
+    co_return {};
+}
+
+jobs::Job<> TopicWriter::tend(Instant deadline) {
+    CO_TRY(co_await x_ledger.read());
+    const HighestIds given = x_ledger.ids();
+    CO_TRY(co_await x_reader.catch_up(deadline));
+    for (const auto& [context, id] : given) {
+        if (x_reader.state().marks().next(context).value_or(INT32_MAX) - 1 < id) {
+            log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
+                        "The topic {} has lost schemas; ids up to {} stay taken in the context {}",
+                        x_options.topic, id, context);
+            x_reader.remember_id(context, id);
+        }
+    }
+    if (!x_reader.leadership()) {
+        co_return {};
+    }
+    const Status compacted = co_await keep_compacted();
+    CO_TRY(co_await try_filling_ledger());
+    co_return compacted;
+}
+
 // The record that it writes shows the present leader epoch to the state before an id is chosen.
 jobs::Job<> TopicWriter::fence(Instant deadline) {
-    CO_TRY(co_await check_compacted());
+    CO_TRY(co_await tend(deadline));
     const bool is_transactional = CO_TRY(co_await has_transactions());
     const kafka::Target target =
         is_transactional ? kafka::Target(x_coordinator) : kafka::AnyBroker{};
@@ -173,7 +225,7 @@ jobs::Job<> TopicWriter::fence(Instant deadline) {
                             .is_transactional = is_transactional,
                             .leadership = x_reader.leadership()};
     const std::vector<Record> noop{{Key{.type = KeyType::noop}.to_string(), std::nullopt}};
-    const std::int64_t offset = CO_TRY(co_await produce(producer, noop));
+    const std::int64_t offset = CO_TRY(co_await produce(x_options.topic, producer, noop));
     CO_TRY(co_await commit(producer));
     CO_TRY(co_await x_reader.read_past(offset, deadline));
     x_producer = producer;
@@ -193,7 +245,7 @@ jobs::Job<TopicWriter::Basis> TopicWriter::prepare(Instant deadline) {
     while (x_loop.now() < deadline) {
         CO_TRY(co_await x_reader.catch_up(deadline));
         if (!x_reader.leadership()) {
-            CO_TRY(co_await create_topic());
+            CO_TRY(co_await create_topic(x_options.topic));
             (void)co_await x_pause.wait(10ms);
         } else if (!x_producer || x_producer->leadership != x_reader.leadership()) {
             x_producer.reset();
@@ -205,15 +257,15 @@ jobs::Job<TopicWriter::Basis> TopicWriter::prepare(Instant deadline) {
     co_return fail(Errc::timed_out, "the topic has no steady leader");
 }
 
-Status TopicWriter::check_write(kafka::ErrorCode code) const {
+Status TopicWriter::check_write(const std::string& topic, kafka::ErrorCode code) const {
     using enum kafka::ErrorCode;
     if (code == policy_violation) {
         return fail(Errc::unsupported,
                     fmt::format("the topic {} is a mirror; write to the registry of "
                                 "its source, or promote the link",
-                                x_options.topic));
+                                topic));
     }
-    Status status = check_code(code, "cannot write to " + x_options.topic);
+    Status status = check_code(code, "cannot write to " + topic);
     if (code == producer_fenced || code == invalid_producer_epoch || code == invalid_txn_state ||
         code == invalid_producer_id_mapping || code == unknown_producer_id ||
         code == out_of_order_sequence_number) {
@@ -222,16 +274,16 @@ Status TopicWriter::check_write(kafka::ErrorCode code) const {
     return status;
 }
 
-jobs::Job<std::int64_t> TopicWriter::produce(Producer producer,
+jobs::Job<std::int64_t> TopicWriter::produce(std::string topic, Producer producer,
                                              const std::vector<Record>& records) {
     if (producer.is_transactional) {
         kafka::AddPartitionsToTxnRequest adding{.v3_and_below_transactional_id = x_coordinator.key,
                                                 .v3_and_below_producer_id = producer.id,
                                                 .v3_and_below_producer_epoch = producer.epoch};
-        adding.v3_and_below_topics.push_back({x_options.topic, {0}});
+        adding.v3_and_below_topics.push_back({topic, {0}});
         const auto added = CO_TRY(co_await ask(x_cluster, x_coordinator, std::move(adding),
                                                {.versions = {0, 3}, .error_of = adding_error}));
-        CO_TRY(check_write(adding_error(added)));
+        CO_TRY(check_write(topic, adding_error(added)));
     }
     kafka::RecordBatchBuilder builder({.producer_id = kafka::ProducerId(producer.id),
                                        .producer_epoch = kafka::ProducerEpoch(producer.epoch),
@@ -247,12 +299,11 @@ jobs::Job<std::int64_t> TopicWriter::produce(Producer producer,
     kafka::ProduceRequest request{.transactional_id = transactional_id(producer.is_transactional),
                                   .acks = -1,
                                   .timeout_ms = kBrokerTimeMs};
-    request.topics.push_back(
-        {.name = x_options.topic, .partitions = {{.records = {.bytes = batch}}}});
+    request.topics.push_back({.name = topic, .partitions = {{.records = {.bytes = batch}}}});
     const auto response = CO_TRY(co_await ask(
-        x_cluster, kafka::LeaderOf{{x_options.topic, kafka::PartitionId(0)}}, std::move(request),
+        x_cluster, kafka::LeaderOf{{topic, kafka::PartitionId(0)}}, std::move(request),
         {.versions = {3, 11}, .error_of = kafka::partition_error<kafka::ProduceResponse>}));
-    CO_TRY(check_write(kafka::partition_error(response)));
+    CO_TRY(check_write(topic, kafka::partition_error(response)));
     co_return response.topics[0].partitions[0].base_offset;
 }
 
@@ -277,7 +328,7 @@ jobs::Job<> TopicWriter::append(const std::vector<Record>& records, Basis basis,
     }
     Producer producer = *x_producer;
     x_producer.reset();
-    const std::int64_t offset = CO_TRY(co_await produce(producer, records));
+    const std::int64_t offset = CO_TRY(co_await produce(x_options.topic, producer, records));
     // The next fence aborts the transaction.
     if (offset != basis.position || basis.leadership != x_reader.leadership()) {
         co_return fail(producer.is_transactional ? Errc::conflict : Errc::io_error,
@@ -289,7 +340,7 @@ jobs::Job<> TopicWriter::append(const std::vector<Record>& records, Basis basis,
         producer.sequence += static_cast<std::int32_t>(records.size());
         x_producer = producer;
     }
-    co_return {};
+    co_return co_await try_filling_ledger();
 }
 
 }  // namespace millrace::registry

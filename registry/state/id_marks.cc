@@ -33,10 +33,22 @@ void IdMarks::take_epoch(std::int32_t epoch) {
     x_epoch = epoch;
 }
 
+void IdMarks::remember(std::string_view context, std::int32_t id) {
+    mark_of(context).remembered = std::max(mark_of(context).remembered, id);
+}
+
+HighestIds IdMarks::highest() const {
+    HighestIds ids;
+    for (const auto& [context, mark] : x_marks) {
+        ids[context] = std::max(mark.highest, mark.remembered);
+    }
+    return ids;
+}
+
 IdMarks IdMarks::for_reload() const {
     IdMarks marks;
-    for (const auto& [context, mark] : x_marks) {
-        marks.x_marks[context].remembered = std::max(mark.highest, mark.remembered);
+    for (const auto& [context, id] : highest()) {
+        marks.remember(context, id);
     }
     return marks;
 }

@@ -16,17 +16,24 @@ namespace millrace::registry {
 inline constexpr std::int64_t kEpochJump = 10'000;
 // So many ids are skipped for each epoch of such a jump.
 inline constexpr std::int64_t kIdsPerEpoch = 100;
+// Even with the longest names, so many marks fit into a batch.
+inline constexpr std::size_t kMarksAloneMax = 200;
+
+using HighestIds = std::map<std::string, std::int32_t>;  // by context
 
 class IdMarks {
  public:
     // A record has this id, whether or not it takes effect.
     void take_id(std::string_view context, std::int32_t id);
     void take_mark(std::string_view context, std::int32_t highest);
+    // The id may have been given out, even if the log does not have it.
+    void remember(std::string_view context, std::int32_t id);
     // The leader epoch of the next batch of records. A jump shows that records may be lost.
     void take_epoch(std::int32_t epoch);
     // Returns the marks for reading the log anew. They remember all ids that these have seen.
     IdMarks for_reload() const;
 
+    HighestIds highest() const;
     // Nothing if the context has used all ids.
     std::optional<std::int32_t> next(std::string_view context) const;
     // The marks that the log lacks. They have to be written before any other record.
