@@ -163,7 +163,7 @@ std::optional<Refusal> Access::check(const runtime::HttpRequest& request, const 
     if (request.method != "POST" || !is_api) {
         return Refusal{405, "The console does not accept this method here."};
     }
-    if (!x_rules.allows_changes) {
+    if (!x_rules.allows_changes && request.path != "/api/test-schema") {
         return Refusal{403,
                        "The console only reads. Start it with --allow-changes to make changes."};
     }

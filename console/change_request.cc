@@ -74,6 +74,8 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
                                        {"group", &C::group},
                                        {"name", &C::name},
                                        {"to", &C::to},
+                                       {"subject", &C::subject},
+                                       {"message", &C::message},
                                        {"confirm", &C::confirm},
                                        {"topic_id", &C::topic_id}}) {
         if (name == known) {
@@ -104,8 +106,8 @@ bool read_field(const std::string& name, const json& value, ChangeRequest& chang
     if (name == "offsets") {
         return read_offsets(value, change.offsets);
     }
-    change.applies = value.is_boolean() && value.get<bool>();
-    return name == "apply" && value.is_boolean();
+    (name == "plain" ? change.is_plain : change.applies) = value.is_boolean() && value.get<bool>();
+    return (name == "apply" || name == "plain") && value.is_boolean();
 }
 
 std::int64_t present_target(const ChangeRequest& change, const Extent& extent) {

@@ -22,8 +22,11 @@ struct ChangeRequest {
     std::string group;
     std::string name;
     std::string to;
-    std::string confirm;   // the name that was typed to confirm a deletion
-    std::string topic_id;  // that the preview of a deletion has shown
+    std::string confirm;    // the name that was typed to confirm a deletion
+    std::string topic_id;   // that the preview of a deletion has shown
+    std::string subject;    // of a record's value, if it is not TOPIC-value
+    std::string message;    // of that subject's Protobuf file, if it is not the first
+    bool is_plain = false;  // the record is sent as text, whatever schemas its topic has
     std::int64_t broker = kUnknown;
     std::int64_t partition = kUnknown;
     std::int64_t partitions = kUnknown;
@@ -34,13 +37,18 @@ struct ChangeRequest {
     std::vector<std::pair<std::string, std::optional<std::string>>> headers;
     std::vector<std::pair<std::string, std::string>> settings;
     std::vector<std::int64_t> offsets;  // that the preview of a reset has shown, in its order
+    // For a record that was encoded: what was typed, and the producer's properties that do the same.
+    std::shared_ptr<const ChangeRequest> typed;
+    std::map<std::string, std::string> properties;
+    std::string encoding;  // as sentences
 
     SettingsOwner owner() const;
     const char* tense() const { return applies ? "was" : "will be"; }
 };
 
 // The fields that each kind of change reads besides "apply".
-inline constexpr std::string_view kRecordFields = "topic partition key value headers";
+inline constexpr std::string_view kRecordFields =
+    "topic partition key value headers subject message plain";
 inline constexpr std::string_view kTopicFields = "name partitions replication settings";
 inline constexpr std::string_view kSettingFields = "topic group broker name value";
 inline constexpr std::string_view kResetFields = "group topic partition to at offsets";

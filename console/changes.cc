@@ -136,12 +136,12 @@ void Changes::send_record(const CallPtr& call, const ChangePtr& change) {
                 {{"applied", false},
                  {"summary",
                   fmt::format(
-                      "A {} will be appended to {} of the topic {}.",
+                      "A {} will be appended to {} of the topic {}.{}",
                       change->value
                           ? "record with a value of " + counted(std::ssize(*change->value), "byte")
                           : "tombstone",
                       is_chosen ? "partition " + std::to_string(to.partition) : "any partition",
-                      change->topic)},
+                      change->topic, change->encoding)},
                  {"command",
                   offered(*call, send_command(*change, connection("--producer.config")))}});
         });

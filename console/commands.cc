@@ -84,36 +84,40 @@ std::string shell_word(std::string_view text) {
 }
 
 Result<std::string> send_command(const ChangeRequest& change, std::string_view connection) {
+    const ChangeRequest& typed = change.typed ? *change.typed : change;
     std::string options;
     const auto property = [&options](const char* name, const std::string& value) {
         options += " --property " + shell_word(name + ("=" + value));
         return value;
     };
-    const bool has_null =
-        !change.value ||
-        std::ranges::any_of(change.headers, [](const auto& pair) { return !pair.second; });
+    for (const auto& [name, value] : change.properties) {
+        property(name.c_str(), value);
+    }
+    const bool has_null = !typed.value || std::ranges::any_of(typed.headers, [](const auto& pair) {
+        return !pair.second;
+    });
     const std::string null =
-        has_null ? property("null.marker", unused_separator(change, "NULL", 'n')) : "";
+        has_null ? property("null.marker", unused_separator(typed, "NULL", 'n')) : "";
     std::string line;
-    if (!change.headers.empty()) {
+    if (!typed.headers.empty()) {
         property("parse.headers", "true");
         const std::string between =
-            property("headers.separator", unused_separator(change, ",", 's'));
+            property("headers.separator", unused_separator(typed, ",", 's'));
         const std::string within =
-            property("headers.key.separator", unused_separator(change, ":", 'w'));
-        for (const auto& [key, value] : change.headers) {
+            property("headers.key.separator", unused_separator(typed, ":", 'w'));
+        for (const auto& [key, value] : typed.headers) {
             line.append(line.empty() ? "" : between)
                 .append(key)
                 .append(within)
                 .append(value.value_or(null));
         }
-        line += property("headers.delimiter", unused_separator(change, ";", 'h'));
+        line += property("headers.delimiter", unused_separator(typed, ";", 'h'));
     }
-    if (change.key) {
+    if (typed.key) {
         property("parse.key", "true");
-        line += *change.key + property("key.separator", unused_separator(change, "|", 'k'));
+        line += *typed.key + property("key.separator", unused_separator(typed, "|", 'k'));
     }
-    line += change.value.value_or(null);
+    line += typed.value.value_or(null);
     if (line.find_first_of("\r\n") != std::string::npos) {
         return fail(Errc::unsupported,
                     "the console producer would split the record at its line breaks");
@@ -122,7 +126,7 @@ Result<std::string> send_command(const ChangeRequest& change, std::string_view c
         return fail(Errc::unsupported, kZeroByte);
     }
     return fmt::format("printf '%s\\n' {} | kafka-console-producer.sh {}{}{}", shell_word(line),
-                       connection, option_with("topic", change.topic), options);
+                       connection, option_with("topic", typed.topic), options);
 }
 
 Result<std::string> create_command(const ChangeRequest& change, std::string_view connection) {

@@ -207,6 +207,11 @@ class Server final : public Console {
 
     bool change(std::string_view route, const CallPtr& call, std::string_view body,
                 const Visitor& visitor) {
+        if (route == "test-schema" && x_subjects) {
+            x_subjects->test_version(call,
+                                     parse_change(body, "name value").value_or(ChangeRequest()));
+            return true;
+        }
         for (const auto& [name, fields, make, describe] : kChanges) {
             if (name != route) {
                 continue;
@@ -219,7 +224,12 @@ class Server final : public Console {
                                   change_line(visitor, subject, trouble));
                     });
                 }
-                (x_changes.*make)(call, std::make_shared<const ChangeRequest>(std::move(*parsed)));
+                const auto go = [this, call, make](ChangeRequest ready) {
+                    (x_changes.*make)(call,
+                                      std::make_shared<const ChangeRequest>(std::move(ready)));
+                };
+                const bool encodes = name == "send-record" && x_subjects && !parsed->is_plain;
+                encodes ? x_subjects->encode(call, *parsed, go) : go(std::move(*parsed));
             } else {
                 call->fail(Trouble::invalid,
                            "The change cannot be read: " + parsed.error().message + ".");

@@ -45,6 +45,24 @@ export function layOutJson(text) {
   return result;
 }
 
+/** The text at a path such as a.b.0, in JSON that may be cut short. @param {string} text @param {string} path */
+export function jsonAt(text, path) {
+  /** @type {(string | number)[]} */
+  const steps = [];
+  let [start, last] = [0, ""];
+  for (const { 0: token, index } of text.matchAll(JSON_TOKEN)) {
+    const step = steps.at(-1);
+    if (start && ",]}".includes(token) && steps.join(".") === path) return text.slice(start, index);
+    if (token === "{" || token === "[") steps.push(token === "[" ? 0 : "");
+    else if (token === "}" || token === "]") steps.pop();
+    else if (token === ":") steps.splice(-1, 1, last.slice(1, -1));
+    else if (token === "," && typeof step === "number") steps.splice(-1, 1, step + 1);
+    if (steps.join(".") === path) start ||= index + 1;
+    last = token;
+  }
+  return steps.length > 0 ? "…" : "";
+}
+
 /** Cuts a text into pages, at the end of a line if there is one. @param {string} text */
 function textPages(text) {
   const pages = [];
@@ -112,6 +130,12 @@ export function preview(bytes, limit = 300) {
   const text = bytes.text ?? (bytes.hex ?? "").slice(0, limit).replace(/..(?!$)/g, "$& ");
   const isCut = bytes.truncated || text.length > limit;
   return h("code", null, bytes.text === undefined && muted("hex "), text.slice(0, limit), isCut && "…");
+}
+
+/** The first page, for a row of a table. @param {Bytes | null} bytes */
+export function unfolded(bytes) {
+  const json = bytes && formsOf(bytes).json;
+  return h("pre", { class: "bytes json" }, json ? [highlight(json[0]), json.length > 1 && "…"] : preview(bytes, PAGE_CHARACTERS));
 }
 
 /** Marks a key or a value that was not decoded by its schema. @param {Bytes | null} bytes */

@@ -8,18 +8,18 @@ import { code, copyButton, linkButton, notice, notices } from "./widgets.js";
  * @typedef {object} Props
  * @property {string} route
  * @property {string} [title] for a form that has no page of its own
- * @property {string} action the label of the button that applies the change
+ * @property {string} [action] the label of the button that applies the change; a test has none
  * @property {Values} initial
  * @property {boolean} [previewsAtOnce] for a form that has nothing to fill in
  * @property {(control: Control, values: Values) => Child} fields
  * @property {(values: Values, preview?: Outcome) => object} body it gets the preview when that is applied
- * @property {(values: Values, outcome: Outcome) => [href: string, text: string]} next where to go after the change
- * @property {(outcome: Outcome) => Child} [details]
+ * @property {(values: Values, outcome: Outcome) => [href: string, text: string]} [next] where to go after the change
+ * @property {(outcome: Outcome, values: Values) => Child} [details]
  * @typedef {(tag: string, name: string, attributes?: object, ...children: Child[]) => VNode} Control
  */
 
 /** @extends {Component<Props, {values: Values, outcome?: Outcome, problem?: Problem, isWaiting?: boolean, typed?: string}>} */
-class ChangeForm extends Component {
+export class ChangeForm extends Component {
   componentWillMount() {
     this.setState({ values: this.props.initial });
   }
@@ -82,16 +82,16 @@ class ChangeForm extends Component {
     return h(
       "section",
       { tabindex: -1, class: "outcome" },
-      h("h2", null, outcome.applied ? "Done" : "What will happen"),
+      h("h2", null, outcome.applied ? "Done" : action ? "What will happen" : "Result"),
       notice(outcome.applied ? "ok" : "busy", outcome.summary),
       notices(undefined, outcome.warnings),
-      details?.(outcome),
+      details?.(outcome, this.state.values),
       Boolean(outcome.command) && [h("h2", { key: "title" }, "The same as a command"), h("pre", { class: "card bytes" }, outcome.command)],
       confirm && !outcome.applied && this.confirmation(confirm),
       h(
         "p",
         { class: "controls" },
-        outcome.applied ? linkButton(...next(this.state.values, outcome)) : apply,
+        outcome.applied && next ? linkButton(...next(this.state.values, outcome)) : action && apply,
         Boolean(outcome.command) && copyButton("Copy the command", () => outcome.command),
       ),
     );
@@ -105,7 +105,7 @@ class ChangeForm extends Component {
       event.preventDefault();
       this.submit(false);
     };
-    const preview = h("p", null, h("button", { class: outcome ? "" : "primary" }, "Preview"));
+    const preview = h("p", null, h("button", { class: outcome ? "" : "primary" }, this.props.action ? "Preview" : "Test"));
     return h(
       "div",
       { class: "change", "aria-busy": isWaiting && "true" },

@@ -8,8 +8,10 @@ const EDITS_MAX = 2000;
 const STEPS_MAX = 2e7;
 const CONTEXT_LINES = 4;
 const PAGE_LINES = 500;
+// The name of an Avro record or field, a property of a JSON Schema, or a block of Protobuf.
+const NAMING = /^ *(?:"name": "(.*)"|"(?!(?:type|properties)")(.*)": \{$|(?:message|enum|oneof) (\w+))/;
 
-/** @typedef {[sign: "+" | "-" | " " | "…", text: string]} Line */
+/** @typedef {[sign: "+" | "-" | " " | "…" | "@", text: string]} Line */
 
 /** Whether the furthest path to diagonal k adds a line. @param {Int32Array} row of d - 1 edits @param {number} index of k in row d */
 function adds(row, index) {
@@ -53,11 +55,20 @@ export function compareLines(a, b) {
   return lines.reverse();
 }
 
-/** Leaves out the lines that are far from a change. @param {Line[]} lines */
+/** Leaves out the lines that are far from a change, and puts the path of its field before each. @param {Line[]} lines */
 function aroundChanges(lines) {
   /** @type {Line[]} */
   const shown = [];
+  /** The names of the open blocks, by their depth. @type {(string | undefined)[]} */
+  const names = [];
   for (const [index, line] of lines.entries()) {
+    const [sign, text] = line;
+    const depth = text.search(/\S/) >> 1;
+    const path = sign !== " " && lines[index - 1]?.[0] === " " && names.slice(0, depth).filter(Boolean).join(".");
+    if (path) shown.push(["@", path]);
+    const [, own, member, block] = NAMING.exec(text) ?? [];
+    if (own && depth > 0) names[depth - 1] = own;
+    if (depth >= 0) names[depth] = member ?? block;
     const isNear = lines.slice(Math.max(index - CONTEXT_LINES, 0), index + CONTEXT_LINES + 1).some(([sign]) => sign !== " ");
     if (isNear) shown.push(line);
     else if (shown.at(-1)?.[0] !== "…") shown.push(["…", ""]);

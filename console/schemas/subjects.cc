@@ -92,6 +92,29 @@ json mode_name(const json& answer) {
     return text_at(answer, {"mode"});
 }
 
+// Replaces the text of a key or a value with what a serializer would write.
+Status encode_by(const registry::SchemaAnswer& latest, const Result<registry::LoadedSchema>& loaded,
+                 const std::string& part, ChangeRequest& record) {
+    TRY(registry::check_rules(latest.content.rules));
+    const auto codec = TRY(loaded).schema.codec;
+    const bool is_key = part == "key";
+    const auto indexes = TRY(codec->find_message(is_key ? "" : record.message));
+    std::optional<std::string>& data = is_key ? record.key : record.value;
+    const std::string payload =
+        TRY(codec->encode(*data, {.indexes = indexes, .style = registry::JsonStyle::readable}));
+    const std::string prefix = TRY(registry::frame_prefix({.number = latest.id}, indexes));
+    const bool is_null = latest.content.type == registry::kAvroType && trim_text(*data) == "null";
+    data = is_null ? std::nullopt : std::optional(prefix + payload);
+    record.encoding += fmt::format(" The {} is encoded by the schema {} of the subject {}.", part,
+                                   latest.id, latest.subject);
+    record.properties.erase(part + ".serializer");
+    if (!is_key) {
+        record.properties["use.schema.id"] = std::to_string(latest.id);
+        record.properties["value.schema.full.name"] = codec->type_name(indexes);
+    }
+    return {};
+}
+
 }  // namespace
 
 bool is_subject_of(std::string_view subject, const std::string& topic) {
@@ -106,10 +129,17 @@ struct Subjects::Inquiry {
     std::shared_ptr<bool> place;
     json parts = json::object();
     runtime::CountDown asked;
+    ChangeRequest record;
+    bool has_failed = false;
 
+    void fail(const Trouble& trouble) {
+        has_failed = true;
+        call->fail(trouble);
+    }
     // The callback must not own the inquiry. The last request keeps it alive.
     void finish(std::function<void(Call&, json&)> then) {
-        std::move(asked).wait([this, then = std::move(then)] { then(*call, parts); });
+        std::move(asked).wait(
+            [this, then = std::move(then)] { has_failed ? void() : then(*call, parts); });
     }
 };
 
@@ -122,14 +152,14 @@ void Subjects::begin(const CallPtr& call, std::string target,
     if (x_open.use_count() > kOpenMax) {
         return call->fail(Trouble::busy, "Too many requests are waiting for the schema registry.");
     }
-    x_loop.run_after(kPatience, x_life.guard([this, waiting = std::weak_ptr(call)] {
-        if (const CallPtr late = waiting.lock()) {
-            late->fail(Trouble::unreachable,
-                       fmt::format("The schema registry at {} has not answered within {}.", urls(),
-                                   time_text(kPatience)));
+    const auto inquiry = std::make_shared<Inquiry>(Inquiry{.call = call, .place = x_open});
+    x_loop.run_after(kPatience, x_life.guard([this, waiting = std::weak_ptr(inquiry)] {
+        if (const InquiryPtr late = waiting.lock()) {
+            late->fail({Trouble::unreachable,
+                        fmt::format("The schema registry at {} has not answered within {}.", urls(),
+                                    time_text(kPatience))});
         }
     }));
-    const auto inquiry = std::make_shared<Inquiry>(Inquiry{.call = call, .place = x_open});
     x_client->get(std::move(target), [this, inquiry, then](const Result<std::string>& body) {
         if (!body) {
             return inquiry->call->fail(registry_trouble(body.error()));
@@ -157,6 +187,89 @@ void Subjects::add(const InquiryPtr& inquiry, const std::string& name, std::stri
                       }
                       done();
                   });
+}
+
+void Subjects::encode_part(const InquiryPtr& inquiry, const std::string& part,
+                           const std::string& subject) {
+    const auto done = inquiry->asked.add();
+    x_client->get(subject_path(subject) + "/latest", [=, this](const Result<std::string>& body) {
+        const auto latest = registry::read_schema_answer(body);
+        if (!latest) {
+            return inquiry->fail(registry_trouble(latest.error()));
+        }
+        x_loader.load(latest->content, subject, [=](const Result<registry::LoadedSchema>& loaded) {
+            if (const Status made = encode_by(*latest, loaded, part, inquiry->record); !made) {
+                inquiry->fail({Trouble::invalid,
+                               fmt::format("The {} cannot be encoded by the subject {}: {}.", part,
+                                           subject, made.error().message)});
+            }
+            done();
+        });
+    });
+}
+
+void Subjects::encode(const CallPtr& call, const ChangeRequest& change,
+                      const std::function<void(ChangeRequest)>& then) {
+    begin(call, "/subjects", [=, this](const InquiryPtr& inquiry, const json& answer) {
+        std::set<std::string> names;
+        for (const json& one : answer) {
+            if (is_subject_of(view_at(one, {}), change.topic)) {
+                names.emplace(view_at(one, {}));
+            }
+        }
+        const bool encodes_key = names.erase(change.topic + "-key") > 0 && change.key;
+        const std::string subject =
+            change.subject.empty() ? change.topic + "-value" : change.subject;
+        const bool encodes_value = change.value && (!names.empty() || !change.subject.empty());
+        if (encodes_value && change.subject.empty() && !names.contains(subject)) {
+            return call->fail(
+                Trouble::invalid,
+                fmt::format("Name the subject of the value, such as {}, or send plain text.",
+                            *names.begin()));
+        }
+        constexpr const char* kText = "org.apache.kafka.common.serialization.StringSerializer";
+        ChangeRequest& record = inquiry->record = change;
+        record.typed = std::make_shared<const ChangeRequest>(change);
+        record.properties = {{"schema.registry.url", urls()},
+                             {"use.latest.version", "true"},
+                             {"json.style", "readable"},
+                             {"key.serializer", kText},
+                             {"value.serializer", kText}};
+        if (encodes_key) {
+            encode_part(inquiry, "key", change.topic + "-key");
+        }
+        if (encodes_value) {
+            encode_part(inquiry, "value", subject);
+        }
+        inquiry->finish([then, &record](Call&, json&) {
+            then(record.encoding.empty() ? *record.typed : record);
+        });
+    });
+}
+
+void Subjects::test_version(const CallPtr& call, const ChangeRequest& change) {
+    if (change.name.empty() || !change.value) {
+        return call->fail(Trouble::invalid,
+                          "A test takes a subject as name, and a schema as value.");
+    }
+    const std::string path = subject_path(change.name);
+    begin(call, path + "/latest", [=, this](const InquiryPtr& inquiry, const json& latest) {
+        const json offer = object({{"schema", change.value},
+                                   {"schemaType", version_summary(latest)["type"]},
+                                   {"references", version_list(value_at(latest, {"references"}))}});
+        const auto tell = [inquiry, call](const Result<std::string>& body) {
+            if (!body) {
+                return inquiry->fail(registry_trouble(body.error()));
+            }
+            const json verdict = json_or_null(*body);
+            for (const json& reason : value_at(verdict, {"messages"})) {
+                call->warn(text_at(reason, {}));
+            }
+            const bool fits = value_at(verdict, {"is_compatible"}) == true;
+            call->answer({{"summary", fits ? "It is compatible." : "It is not compatible."}});
+        };
+        x_client->post("/compatibility" + path + "?verbose=true", offer.dump(), tell);
+    });
 }
 
 void Subjects::show_subjects(const CallPtr& call) {

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "console/call.h"
+#include "console/change_request.h"
 #include "lib/runtime/life.h"
-#include "registry/client/registry_client.h"
+#include "registry/client/schema_loader.h"
 
 namespace millrace::console {
 
@@ -32,6 +32,11 @@ class Subjects {
     void show_subject(const CallPtr& call);
     // The parameter `id` is a number or a GUID, and `subject` helps to find its context.
     void show_schema(const CallPtr& call);
+    // Asks whether `value`, with the format and references of the latest version, may follow it.
+    void test_version(const CallPtr& call, const ChangeRequest& change);
+    // Encodes the key and the value by the latest versions of their subjects, or fails the call.
+    void encode(const CallPtr& call, const ChangeRequest& change,
+                const std::function<void(ChangeRequest)>& then);
 
  private:
     struct Inquiry;
@@ -43,9 +48,12 @@ class Subjects {
     // Adds an answer to the inquiry. It is null after a failure, with a warning unless that is a 404.
     void add(const InquiryPtr& inquiry, const std::string& name, std::string target,
              nlohmann::json (*shape)(const nlohmann::json&));
+    void encode_part(const InquiryPtr& inquiry, const std::string& part,
+                     const std::string& subject);
 
     runtime::Loop& x_loop;
     std::unique_ptr<registry::RegistryClient> x_client;
+    registry::SchemaLoader x_loader{x_loop, *x_client};
     std::shared_ptr<bool> x_open = std::make_shared<bool>();  // every inquiry holds a copy
     runtime::Life x_life;
 };

@@ -1,7 +1,7 @@
 // The records of a topic, one record, and the form that sends one.
 import { address, changed, current, queryText, refine } from "../address.js";
 import { get, isTransient } from "../api.js";
-import { formatName, preview, problemMark, viewer } from "../bytes.js";
+import { formatName, jsonAt, preview, problemMark, unfolded, viewer } from "../bytes.js";
 import { changeForm, optionalNumber, pairs } from "../change.js";
 import { Export, unexaminedWarning } from "../export.js";
 import { count, moment, plural, size, UNKNOWN } from "../format.js";
@@ -58,6 +58,29 @@ function reasons(records) {
     }
   }
   return [...first.values()].slice(0, REASONS_MAX);
+}
+
+/** A value on one line, which unfolds. @extends {Component<{topic: string, one: KafkaRecord}, {isOpen?: boolean}>} */
+class Fold extends Component {
+  render() {
+    const { topic, one } = this.props;
+    const query = { topic, partition: one.partition, offset: one.offset };
+    const onToggle = (/** @type {{target: HTMLDetailsElement}} */ { target }) => this.setState({ isOpen: target.open });
+    const whole = this.state.isOpen && poll("record", query, ({ record }) => unfolded(record.value), { interval: Infinity });
+    return h("details", { onToggle }, h("summary", null, transactionMark(one), problemMark(one.value), preview(one.value)), whole);
+  }
+}
+
+/** @param {string} title such as value.items[0].sku @returns {import("../list.js").Column<KafkaRecord>} */
+function fieldColumn(title) {
+  const part = title.startsWith("key.") ? "key" : "value";
+  const path = title.replace(/\[(\d+)\]/g, ".$1").replace(/^(key|value)\./, "");
+  return { title, class: "key", cell: (one) => code(jsonAt(one[part]?.decoded ?? one[part]?.text ?? "", path)) };
+}
+
+/** @param {Bytes | null} part */
+function shortFormat(part) {
+  return part && (part.schema_id && part.format !== "FIELDS" && part.format ? formatName(part.format) : part.hex ? "Bytes" : "Text");
 }
 
 /**
@@ -215,9 +238,11 @@ class Feed extends Component {
         class: records.some((one) => one.key?.format === "KAFKA") ? "key long" : "key",
         cell: (one) => [problemMark(one.key), preview(one.key)],
       },
-      { title: "Value", class: "wide", cell: (one) => [transactionMark(one), problemMark(one.value), preview(one.value)] },
+      ...(query.columns?.match(/[^\s,]+/g) ?? []).map(fieldColumn),
+      { title: "Value", class: "wide", cell: (one) => h(Fold, { key: `${one.partition} ${one.offset}`, topic, one }) },
       { title: "Headers", class: "number optional", cell: (one) => (one.headers_total ?? one.headers.length) || muted(UNKNOWN) },
       { title: "Size", class: "number optional", cell: (one) => size(one.value?.size ?? null) },
+      { title: "Format", class: "optional", cell: (one) => shortFormat(one.value) },
     ];
     return h(
       "div",
@@ -240,13 +265,13 @@ class Selection extends Component {
   }
 
   /** @param {Record<string, string>} query */
-  fill({ from = "newest", partition = "", q = "", where = "", at = "" }) {
+  fill({ from = "newest", partition = "", q = "", where = "", columns = "", at = "" }) {
     const time = moment(from === "time" && at ? Number(at) : Date.now() - HOUR_MS).slice(0, 19);
-    this.setState({ from, partition, q, where, offset: from === "offset" ? at : "", time: time.replace(" ", "T") });
+    this.setState({ from, partition, q, where, columns, offset: from === "offset" ? at : "", time: time.replace(" ", "T") });
   }
 
   show() {
-    const { from, partition, q, where, offset, time } = this.state;
+    const { from, partition, q, where, columns, offset, time } = this.state;
     const at = from === "offset" ? offset : from === "time" ? new Date(time).getTime() : null;
     const target = address(["topics", this.props.topic, "records"], {
       from,
@@ -254,6 +279,7 @@ class Selection extends Component {
       partition: partition || null,
       q: q || null,
       where: where.trim() || null,
+      columns: columns || null,
     });
     if (target !== location.hash) return location.assign(target);
     repeats += 1;
@@ -297,6 +323,7 @@ class Selection extends Component {
         "Filter by field",
         input("where", { type: "search", maxlength: 1000, autocapitalize: "off", placeholder: "value.total > 100 and key = 7" }),
       ),
+      field("Columns", input("columns", { type: "text", maxlength: 200, autocapitalize: "off", placeholder: "value.id, value.total" })),
       h("button", { class: "primary" }, "Show"),
       h("span", { class: "pager" }, opener("Examples"), opener("Export")),
     );
@@ -382,19 +409,26 @@ export function recordView(topic, partition, offset) {
 
 /** @param {Session} session @param {string} topic */
 export function sendView(session, topic) {
+  const encodings = [h("option", { value: "" }, "By the topic's schemas, if it has any"), h("option", { value: "1" }, "Plain text")];
   return changeForm(session, {
     route: "send-record",
     title: "Send a record",
     action: "Send the record",
     initial: {},
-    fields: (control) => [
+    fields: (control, { plain }) => [
       field("Key", control("input", "key", { type: "text", placeholder: "None" })),
       field("Value", control("textarea", "value", { rows: 6 }), "A record with a key and no value is a tombstone."),
       field("Headers", control("textarea", "headers", { rows: 2 }), "One name=value on each line."),
       field("Partition", control("input", "partition", { type: "number", min: 0, placeholder: "Chosen by the key" })),
+      Boolean(session.registry) && [
+        field("Encoding", control("select", "plain", {}, encodings)),
+        !plain && field("Subject of the value", control("input", "subject", { type: "text", placeholder: `${topic}-value` })),
+        !plain && field("Protobuf message", control("input", "message", { type: "text", placeholder: "The first one" })),
+      ],
     ],
-    body: ({ key, value, headers, partition }) => ({
+    body: ({ key, value, headers, partition, plain, subject, message }) => ({
       topic,
+      ...(plain ? { plain: true } : { subject, message }),
       partition: optionalNumber(partition),
       key: key || null,
       value: value || (key ? null : ""),

@@ -1,12 +1,13 @@
 // The subjects of the schema registry, their versions and differences, and a schema by its ID.
 import { address, changed, parameter } from "../address.js";
 import { formatName, layOutJson, viewer } from "../bytes.js";
+import { ChangeForm } from "../change.js";
 import { difference } from "../difference.js";
 import { count, UNKNOWN } from "../format.js";
 import { List } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
-import { badge, code, facts, field, heading, link, linkButton, muted, section } from "../widgets.js";
+import { badge, code, facts, field, heading, link, linkButton, muted, section, toggle } from "../widgets.js";
 
 const LINKS_MAX = 100;
 const ONCE = { interval: Infinity };
@@ -103,6 +104,19 @@ function topicButton(subject) {
   return topic && poll("topics", { topic }, view, { ...ONCE, failed: () => null });
 }
 
+/** Tests a text without registering it. @param {string} name @param {Schema} schema */
+function trial(name, schema) {
+  /** @type {import("../change.js").Props} */
+  const props = {
+    route: "test-schema",
+    initial: { value: layOutJson(schema.text) ?? schema.text },
+    fields: (control) => field("New version", control("textarea", "value", { rows: 20 }), "It has the references of the latest version."),
+    body: ({ value }) => ({ name, value }),
+    details: (_, { value }) => difference(comparedText(schema), comparedText({ ...schema, text: value })),
+  };
+  return h(ChangeForm, { ...props, key: `trial ${schema.version}` });
+}
+
 /** @param {string} name @param {Routes["subject"]["subject"]} subject */
 function subjectView(name, { versions, schema, against, referenced_by, compatibility: level, mode }) {
   const newestFirst = versions.toReversed();
@@ -113,8 +127,10 @@ function subjectView(name, { versions, schema, against, referenced_by, compatibi
     field("Show", versionChoice("version", schema?.version, newestFirst)),
     versions.length > 1 && field("Compare with", versionChoice("against", against?.version, ["", ...newestFirst])),
     previous && linkButton(changed({ version: schema.version, against: previous }), "Show what changed"),
+    toggle("test", "Test a new version"),
   );
   if (!schema) return choices;
+  if (parameter("test")) return [choices, trial(name, schema)];
   const [older, newer] = against && against.version > schema.version ? [schema, against] : [against, schema];
   return [
     choices,
