@@ -312,7 +312,8 @@ TOPICS_AND_GROUPS = [
           of_links("topic_lag_records", "link,topic", TOPIC)),
     graph("Link trouble", "Stopped partitions, problems of any kind of copying, and 1 for an unknown lag. millrace link status has the "
           "causes.", "short", of_links("stopped_partitions", name="stopped partitions"), of_links("lag_unknown", name="lag unknown"),
-          line("topk(20, sum by (link) (max by (link, kind) (millrace_broker_link_problems{@})))", "{{link}} problems")),
+          line('topk(20, sum by (link) (max by (link, kind) (millrace_broker_link_problems{kind!="differences",@})))',
+               "{{link}} problems")),
     graph("Size in the bucket", "The 20 tiered topics with the most bytes in the bucket. A gap means that the size is unknown.", "bytes",
           line(f"topk(20, sum by (topic) ({TOPICS}remotelogsizebytes{TOPIC}) unless on (topic) {TIER}unknown_partitions{TOPIC} != 0)",
                "{{topic}}")),
