@@ -21,10 +21,13 @@ Job<> copy_settings_of(const LinkContext& link, const std::string& group,
     for (const admin::ConfigEntry& entry : entries) {
         const auto theirs =
             entry.config_source == admin::kGroupsOwnConfig ? entry.value : std::nullopt;
-        const auto ours = optional_value(own, entry.name);
+        const auto setting = settings::find_group_setting(entry.name);
+        auto ours = optional_value(own, entry.name);
+        if (ours && setting) {  // this cluster's bounds may be narrower
+            ours = settings::group_value(**setting, own, services.config.in_force());
+        }
         const std::string copied = "millrace.copied." + entry.name;
-        if (theirs != optional_value(own, copied) && api::has_group_settings(services) &&
-            settings::find_group_setting(entry.name)) {
+        if (theirs != optional_value(own, copied) && api::has_group_settings(services) && setting) {
             changes[entry.name] = changes[copied] = theirs;
         } else if (theirs != ours) {
             differences.push_back(fmt::format(

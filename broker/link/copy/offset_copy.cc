@@ -421,7 +421,7 @@ Job<> lower_group_offsets(const Controls& controls,
     for (const auto& limit : limits) {
         (limit.before_ms < 0 ? request.limits : request.late_limits).push_back(limit);
     }
-    std::map<std::int32_t, bool> left;  // whether each partition has a leader
+    std::map<std::int32_t, bool> left;  // whether each partition is worth waiting for
     for (const auto& [index, state] : metadata.topic(kafka::kGroupTopic)->partitions) {
         left[index] = state.leader >= 0;
     }
@@ -432,16 +432,19 @@ Job<> lower_group_offsets(const Controls& controls,
         }
     }
     for (auto& call : calls) {
-        if (const auto got = co_await call; got && got->groups.empty()) {
-            std::ranges::for_each(got->coordinated_partitions,
-                                  [&](auto index) { left.erase(index); });
+        const auto got = (co_await call).value_or(kafka::CommitLinkOffsetsResponse());
+        for (const std::int32_t index : got.coordinated_partitions) {
+            left[index] = false;
+            if (got.groups.empty()) {
+                left.erase(index);
+            }
         }
     }
     if (!left.empty()) {
         co_return fail(
             std::ranges::count(left | std::views::values, true) > 0 ? Errc::busy : Errc::not_found,
-            fmt::format("{} partitions of {} have no working coordinator", left.size(),
-                        kafka::kGroupTopic));
+            fmt::format("{} partitions of {} have no working coordinator; start their brokers",
+                        left.size(), kafka::kGroupTopic));
     }
     co_return {};
 }

@@ -227,6 +227,19 @@ def broker_down(sites):
     checks.equal("a commit since the release stays", west.committed("dc"[served]), {up: end + 2})
 
 
+def too_few_replicas(sites):
+    east, west, link = sites.begin(west=sites.site("west", 2, [f"group.{LOCK}=25000", "group.share.min.record.lock.duration.ms=25000"]))
+    set_start(east, 0)
+    set_group(east, LOCK, "20000")
+    follow(link, "--replication-factor", "2")
+    link.wait(lambda: "20000 at the source and 25000 here" in link.run("status"), "a setting beyond the bounds is shown")
+    west.commit("g", PLACE, 99)
+    west.brokers[1].stop()
+    checks.check("a group that cannot be written holds no failover up", link.run("failover", "--timeout", "30"))
+    west.start()
+    link.await_offsets("g", {PLACE: 10})
+
+
 def large_copy_back(sites):
     east, west, link = sites.begin(partitions=3)
     east.create("strict", 1, {"max.message.bytes": "30000"})
@@ -245,7 +258,7 @@ def main(binaries, *names):
     if "from_kafka" in names and kafka_4_jars() is None:
         print("skipped: Kafka 4 cannot be had on this machine")
         return SKIPPED
-    usual = [no_added_record, queue_moves, cut_lowers_all, three_ways, broker_down, large_copy_back]
+    usual = [no_added_record, queue_moves, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
