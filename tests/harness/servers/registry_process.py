@@ -73,6 +73,11 @@ class Registry:
         assert status != 200, f"{line} is not refused: {answer}"
         return answer["error_code"], answer["message"]
 
+    def metrics(self):
+        """The registry's own series, by their names without the common prefix."""
+        with PLAIN.open(self.url + "/metrics", timeout=SECONDS) as answer:
+            return {name: float(value) for name, value in re.findall(r"(?m)^millrace_registry_(\S+) (\S+)", answer.read().decode())}
+
     def register(self, subject, schema, **options):
         return self.ask(f"POST /subjects/{subject}/versions", {"schema": schema}, **options)["id"]
 
