@@ -30,7 +30,8 @@ bool defines_record(const Content& content, std::string_view name) {
     if (content.type == kProtobufType) {
         const auto descriptor = from_base64(content.text);
         return descriptor ? descriptor->contains(static_cast<char>(simple.size()) + simple)
-                          : content.text.contains("message " + simple + " ");
+                          : content.text.contains("message " + simple + " ") ||
+                                content.text.contains("message " + simple + "{");
     }
     const OrderedJson root = read_object(content.text).value_or(OrderedJson());
     const std::string* const own = text_in(root, content.type == kAvroType ? "name" : "title");

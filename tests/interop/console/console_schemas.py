@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import csv
 import json
+import os
 import pathlib
 import socket
 import struct
@@ -115,6 +116,7 @@ class Walk:
         page.click("Show what changed")
         self.review("difference", "From version 1 to version 2")
         self.equal("the changed line is marked", [line.split() for line in page.texts("del")], [["-", '"type":', '"int"']])
+        page.shows("@ Order.id")
         self.equal("differences are right and minimal", page.driver.execute_async_script(COMPARE_ALL), [])
         page.click(f"{MARKUP}, version 1")
         self.review("referenced subject", "Schema 2", "Schema 3", f'"doc": "{MARKUP}"')
@@ -126,6 +128,56 @@ class Walk:
         for fragment in "#/schemas/none", "#/schemas/orders-value?version=9", "#/schema/999":
             page.go(fragment)
             page.shows("Not found.")
+
+    def trial(self):
+        page = self.page
+        page.go("#/schemas/orders-value")
+        page.click("Test a new version")
+        page.click("Test")
+        page.shows("It is compatible.")
+        page.fill(value=avro_record("Order", {"name": "tip", "type": "int"}))
+        page.click("Test")
+        self.review("tested version", "It is not compatible.", "tip")
+        self.equal("a test registers nothing", self.registry.ask("GET /subjects/orders-value/versions"), [1, 2])
+
+    def rows(self):
+        page = self.page
+        page.go("#/topics/orders/records?from=oldest&columns=value.id,customer.name")
+        self.equal("rows have fields and formats", [[*row[4:6], row[-1]] for row in page.rows(".feed")[:6]],
+                   [["1", '"Ann"', "Avro"], [str(LARGEST), f'"{MARKUP}"', "Avro"], ["150", "", "Protobuf"], ["200", "", "JSON Schema"],
+                    ["300", "", "Text"], ["", "", "Bytes"]])
+        page.run('document.querySelector("td summary").click()')
+        self.review("unfolded row", '"name": "Ann"')
+
+    def sending(self):
+        page, console = self.page, self.start_console("--registry", self.registry.url, "--allow-changes")
+        order = '{"id":7,"customer":{"name":"Bo"},"note":"now"}'
+
+        def newest():
+            record = console.get("records", topic="orders", limit=1)["records"][0]
+            return [part and (part.get("format"), part.get("decoded", part.get("text"))) for part in (record["key"], record["value"])]
+
+        page.load(console.address)
+        page.go("#/topics/orders/send")
+        page.fill(key="k", value=order)
+        page.click("Preview")
+        self.review("sending", "encoded by the schema 3 of the subject orders-value")
+        page.click("Send the record")
+        page.shows("was appended")
+        self.equal("the form encodes the value", newest(), [(None, "k"), ("AVRO", order)])
+        self.register("orders-key", '"bytes"')
+        refund = '{"id":1,"why":"x"}'
+        cases = [({"key": '"AQI="'}, [("AVRO", '"AQI="'), None]), ({"value": order, "plain": True}, [None, (None, order)]),
+                 ({"value": refund, "subject": "orders-shop.Refund"}, [None, ("PROTOBUF", refund)])]
+        for fields, wanted in cases:
+            console.post("send-record", topic="orders", apply=True, **fields)
+            self.equal(f"{fields} is sent", newest(), wanted)
+        for fields, wanted in cases:
+            subprocess.run(["bash", "-c", console.post("send-record", topic="orders", **fields)["command"]], check=True, timeout=60,
+                           env={**os.environ, "PATH": f"{self.cluster.binaries}:{os.environ['PATH']}"})
+            self.equal("its command does the same", newest(), wanted)
+        refused = console.post("send-record", topic="orders", key='""', value='{"id":"x"}', apply=True)
+        self.equal("a value that does not fit is not sent", ("field id" in refused["error"]["message"], newest()), (True, cases[-1][1]))
 
     def filters(self):
         page = self.page
@@ -208,7 +260,8 @@ def main(binaries, pictures=None):
         cluster = stack.enter_context(Cluster(pathlib.Path(binaries).resolve(), folder, SETTINGS, count=1))
         cluster.start()
         walk = Walk(cluster, stack, pictures)
-        for step in walk.decoding, walk.schemas, walk.filters, walk.exports, walk.without_registry, walk.silent_registry, walk.dev:
+        for step in (walk.decoding, walk.schemas, walk.trial, walk.rows, walk.filters, walk.exports, walk.without_registry,
+                     walk.silent_registry, walk.sending, walk.dev):
             step()
         return walk.checks.exit_code()
 

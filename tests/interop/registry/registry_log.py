@@ -110,7 +110,8 @@ def take_over(rig, site=None):
     site.configure("_schemas", {"cleanup.policy": "delete"})
     registry.stop()
     registry.start()
-    equal("a topic that is not compacted is not written", registry.refusal("PUT /config", {"compatibility": "NONE"})[0], 42205)
+    registry.ask("PUT /config", {"compatibility": "NONE"})
+    equal("the topic is compacted again before it is written", site.settings("_schemas")["cleanup.policy"], "compact")
 
 
 def on_apache_kafka(rig):

@@ -62,6 +62,16 @@ def sources_of_schemas(rig):
         says(rig, tools.produce("avro", "secret", [ONE], *words, status=1), "cannot execute")
 
 
+def styles(rig):
+    tools = SchemaTools(rig)
+    schema = "value.schema=" + avro_record("R", {"name": "at", "type": {"type": "int", "logicalType": "date"}}, {
+        "name": "sum", "type": {"type": "bytes", "logicalType": "decimal", "precision": 18, "scale": 2}})
+    says(rig, tools.produce("avro", "t", ['{"at":1,"sum":"12.34"}'], schema, status=1), "field sum: expected a number")
+    tools.produce("avro", "t", ['{"at":"1970-01-02","sum":"12.34"}'], schema, "json.style=readable")
+    says(rig, tools.produce("avro", "t", ['{"at":1,"sum":"09"}'], schema), "WARNING: field sum")
+    rig.checks.equal("the payloads", [one.value[5:] for one in tools.read("t", 2)], [b"\2\4\4\xd2", b"\2\x0409"])
+
+
 def keys_and_contexts(rig):
     tools, equal = SchemaTools(rig), rig.checks.equal
     tools.produce("avro", "t", [f'h:v\t"k":{ONE}', '-\t"k":-'], SCHEMA, 'key.schema={"type":"string"}', *KEYS, "parse.headers=true",
@@ -227,5 +237,5 @@ def foreign_registry(rig):
 
 
 if __name__ == "__main__":
-    PARTS = [sources_of_schemas, keys_and_contexts, entries_of_maps, bad_records, foreign_registry]
+    PARTS = [sources_of_schemas, styles, keys_and_contexts, entries_of_maps, bad_records, foreign_registry]
     sys.exit(run_parts("registry_tools", PARTS, sys.argv[1], sys.argv[2:]))
