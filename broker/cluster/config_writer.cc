@@ -9,6 +9,8 @@
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/collections.h"
+#include "lib/base/json.h"
+#include "lib/base/json_path.h"
 #include "lib/base/text.h"
 
 namespace millrace::broker::server {
@@ -42,8 +44,15 @@ Result<controller::ConfigMap> changed_config(BytesView stored, const api::Config
             local.insert(key);
         }
     }
-    if (!local.empty() && config.contains(std::string(settings::kMirrorSetting))) {
+    const std::string* mirror = find_value(config, std::string(settings::kMirrorSetting));
+    if (mirror != nullptr && !local.empty()) {
         config.emplace(settings::kLocalSettings, fmt::to_string(fmt::join(local, ",")));
+    }
+    // Until the link sets these again, the broker's defaults must not delete what the source keeps.
+    if (mirror != nullptr && text_at(json_or_null(*mirror), {"phase"}) != "promoted") {
+        for (const char* name : {"cleanup.policy", "retention.ms", "retention.bytes"}) {
+            config.insert(present->extract(name));
+        }
     }
     return config;
 }

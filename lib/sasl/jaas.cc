@@ -8,6 +8,7 @@
 
 #include "lib/base/java_values.h"
 #include "lib/base/saved_text.h"
+#include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "lib/runtime/file_system.h"
 
@@ -285,29 +286,18 @@ Result<JaasFile> load_jaas_file(runtime::FileSystem& files, std::string_view jvm
     for (const std::string_view prefix : {"=", "file://", "file:"}) {
         path.remove_prefix(path.starts_with(prefix) ? prefix.size() : 0);
     }
-    const auto in_file = [&](const Error& error) {
-        return fail(error.code, fmt::format("-D{}={}: {}", kFileProperty, path, error.message));
-    };
     const Result<Bytes> text = files.read_file(std::string(path), kFileBytesMax);
-    if (!text) {
-        return in_file(text.error());
-    }
-    Result<JaasFile> file = parse_jaas_file(as_text(*text), jvm_flags);
-    if (!file) {
-        return in_file(file.error());
-    }
-    return file;
+    return with_context(fmt::format("-D{}={}", kFileProperty, path),
+                        text ? parse_jaas_file(as_text(*text), jvm_flags) : fail(text.error()));
 }
 
 std::optional<std::string> system_property(std::string_view jvm_flags, std::string_view name) {
     const std::string prefix = fmt::format("-D{}=", name);
     std::optional<std::string> value;
-    while (!(jvm_flags = java::trim(jvm_flags)).empty()) {
-        const std::string_view word = jvm_flags.substr(0, jvm_flags.find_first_of(" \t\r\n"));
+    for (const std::string& word : words_of(jvm_flags, " \t\r\n")) {
         if (word.starts_with(prefix)) {
             value = word.substr(prefix.size());
         }
-        jvm_flags.remove_prefix(word.size());
     }
     return value;
 }

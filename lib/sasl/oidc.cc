@@ -49,11 +49,9 @@ class Provider {
         const std::size_t end = std::min(url.find_first_of("/?", url.find("//") + 2), url.size());
         const auto target = split_text(std::string_view(url).substr(end), '?', 2);
         x_path = target[0].empty() ? "/" : decoded(target[0]);
-        if (target.size() > 1) {
-            for (const std::string_view pair : split_text(target[1], '&', kPartsMax)) {
-                const auto sides = split_text(pair, '=', 2);
-                x_query[decoded(sides[0])] = sides.size() > 1 ? decoded(sides[1]) : "";
-            }
+        for (const std::string& pair : words_of(target.size() > 1 ? target[1] : "", "&")) {
+            const auto sides = split_text(pair, '=', 2);
+            x_query[decoded(sides[0])] = sides.size() > 1 ? decoded(sides[1]) : "";
         }
         x_options = {.base_url = url.substr(0, end),
                      .pool = {.connect_timeout = endpoint.connect_timeout},

@@ -27,12 +27,8 @@ constexpr const char* kSuitesOfTls12 =
 // Puts before an error which store it is about.
 template <class T>
 Result<T> about(std::string_view what, const Store& store, Result<T> result) {
-    if (!result) {
-        result.error().message =
-            fmt::format("{} {}: {}", what, store.text.empty() ? store.path : "given as text",
-                        result.error().message);
-    }
-    return result;
+    const std::string where = store.text.empty() ? store.path : "given as text";
+    return with_context(fmt::format("{} {}", what, where), std::move(result));
 }
 
 Result<Bytes> content_of(runtime::FileSystem& files, const Store& store) {

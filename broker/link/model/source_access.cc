@@ -5,6 +5,7 @@
 #include "broker/settings/password_encoder.h"
 #include "lib/base/collections.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 #include "lib/jobs/signal.h"
 #include "lib/kafka/client/ssl_properties.h"
 #include "lib/runtime/version.h"
@@ -43,14 +44,11 @@ Result<Prepared> prepare_source(const SourceAccess& access, const SettingMap& pl
          .connections = link.connections,
          .bytes_per_second = link.bytes_per_second,
          .follows_log_start = link.follows_log_start}};
-    const std::string protocol = find("security.protocol").value_or("PLAINTEXT");
-    const auto is = [&](std::string_view name) {
-        return java::equals_ignoring_case(java::trim(protocol), name);
-    };
-    if (is("SSL") || is("SASL_SSL")) {
+    const auto protocol = upper_case(java::trim(find("security.protocol").value_or("PLAINTEXT")));
+    if (protocol == "SSL" || protocol == "SASL_SSL") {
         prepared.tls = TRY(kafka::read_ssl_properties(find));
     }
-    if (is("SASL_PLAINTEXT") || is("SASL_SSL")) {
+    if (protocol == "SASL_PLAINTEXT" || protocol == "SASL_SSL") {
         // Without it, the broker's own JAAS file would be used.
         if (java::trim(find("sasl.jaas.config").value_or("")).empty()) {
             return fail(Errc::invalid_argument, "sasl.jaas.config: a link with SASL needs it");
@@ -70,7 +68,7 @@ Result<Prepared> prepare_source(const SourceAccess& access, const SettingMap& pl
         if (sasl::find_scram(mechanism) != nullptr) {
             client.run_login_step = submitter(runtime, access.logins);
         }
-    } else if (!is("SSL") && !is("PLAINTEXT")) {
+    } else if (protocol != "SSL" && protocol != "PLAINTEXT") {
         return fail(Errc::invalid_argument,
                     "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     }
