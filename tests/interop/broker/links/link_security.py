@@ -9,22 +9,19 @@ import subprocess
 import sys
 
 from harness.clients.aged_clients import ITERATIONS
-from harness.clients.aged_router import ANY, CONTROLLER
-from harness.kafka_messages import values_of
 from harness.kafka_servers import require
 from harness.kafka_tls import Authority, add_listeners
 from harness.sasl_cluster import PACKAGE, Provider, client_file, jaas, mechanism_line, run
 from harness.servers.kdc import REALM, key_distribution_center
 from harness.servers.link_sites import Link
 from harness.servers.rig import run_parts
+from harness.servers.site_rights import (ALTER, AUTHORIZER, DESCRIBE, DESCRIBE_CONFIGS, GROUP, READ, WRITE, acl, grant, principals, quotas,
+                                         revoke, set_quota)
 from harness.servers.sites import TOPIC, kraft_site, millrace_site
 
 PASSWORD = "pass-of-the-source"
-GROUP, CLUSTER = 3, 4
-READ, WRITE, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 3, 4, 7, 8, 10
-ALLOW = 3
 SERVICE = "zookeeper"  # The test's realm has a key for this service on localhost.
-OUR_AUTHORIZER = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"]
+OUR_AUTHORIZER = [AUTHORIZER, "super.users=User:ANONYMOUS"]
 TARGET = [*OUR_AUTHORIZER, "password.encoder.secret=secret-of-the-target"]
 
 
@@ -157,36 +154,6 @@ def wrong_credentials(rig):
     check_secrets_hidden(rig, [link], [PASSWORD, "a-wrong-password", "the-next-password"])
 
 
-def acl(user, operation, kind=CLUSTER, name="kafka-cluster"):
-    return dict(resource_type=kind, resource_name=name, resource_pattern_type=3, principal=f"User:{user}", host="*", operation=operation,
-                permission_type=ALLOW)
-
-
-def grant(site, *acls):
-    site.router.call(CONTROLLER, "CreateAcls", 2, creations=list(acls))
-
-
-def revoke(site, *acls):
-    site.router.call(CONTROLLER, "DeleteAcls", 2, filters=[
-        dict(resource_type_filter=each["resource_type"], resource_name_filter=each["resource_name"], principal_filter=each["principal"],
-             host_filter=None, operation=each["operation"], permission_type=ALLOW) for each in acls])
-
-
-def principals(site, topic):
-    return set(values_of(site.router.call(ANY, "DescribeAcls", 2, resource_type_filter=TOPIC, resource_name_filter=topic,
-                                          principal_filter=None, host_filter=None, operation=1, permission_type=1), "principal"))
-
-
-def set_quota(site, user, rate):
-    site.router.call(CONTROLLER, "AlterClientQuotas", 1, entries=[dict(entity=[dict(entity_type="user", entity_name=user)], ops=[
-        dict(key="producer_byte_rate", value=rate or 0, remove=rate is None)])])
-
-
-def quotas(site):
-    return {values_of(entry, "entity_name")[0]: values_of(entry["values"], "value")[0]
-            for entry in site.router.call(ANY, "DescribeClientQuotas", 1)["entries"]}
-
-
 def least_rights(rig):
     """The rights that docs/operations/second-site.md lists are enough, and the loss of one is in the status."""
     source, link = rig.source, rig.new_link(target=rig.new_site(settings=TARGET).start())
@@ -238,10 +205,11 @@ def acls_and_quotas(rig):
     revoke(source, bob, both)
     set_quota(source, "bob", None)
     set_quota(source, "ann", 1500)
-    remaining = ["ann", "both", "local", "auditor"], {"ann": 1500, "local": 3000}
-    await_users("the link deletes only what it has made", *remaining)
+    remaining = ["ann", "local", "auditor"], {"ann": 1500, "local": 3000}
+    await_users("the link deletes only what both clusters have had", *remaining)
     revoke(source, *listing)
-    link.wait(lambda: {each["kind"] for each in link.describe()["problems"]} == {"acls", "quotas"}, "both listings fail")
+    link.wait(lambda: {each["kind"] for each in link.describe()["problems"]} == {"differences", "acls", "quotas"},
+              "both listings fail")
     source.write(place, "a")
     link.await_copy(place)
     await_users("a failed listing is not an empty one", *remaining)
@@ -262,6 +230,24 @@ def fencing_by_acls(rig):
     payer.end(commit=True)
     link.run("promote")
     rig.checks.equal("an ACL that is removed during the promotion stays here", principals(link.target, "fenced"), {"User:ann"})
+
+
+def ranges_of_hosts(rig):
+    """The same user sees the same topics in both clusters."""
+    source, target = rig.source, rig.new_site(settings=[*TARGET, "sasl.enabled.mechanisms=PLAIN",
+                                                        mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_limited=PASSWORD))])
+    port = add_listeners(target.brokers[0], SECURE="SASL_PLAINTEXT")["SECURE"]
+    link, login = rig.new_link(target=target.start()), dict(username="limited", password=PASSWORD)
+    for number, host in enumerate(["127.9.9.9/8", "127.0.0.0/31", "0.0.0.0/0", "127.0.0.2/31", "::/0"]):
+        source.create(f"range{number}")
+        grant(source, acl("limited", DESCRIBE, TOPIC, f"range{number}", host=host))
+    link.create("range.*", "--acls")
+    link.run("status", "--wait")
+    link.wait(lambda: principals(target, "range4"), "the ACLs are copied")
+    for address, file in ((source.secure, sasl_file(rig, "PLAIN", **login)),
+                          (f"127.0.0.1:{port}", client_file(rig.folder, "limited", "PLAIN", **login))):
+        listed = run(rig.binaries / "kafka-topics.sh", "--bootstrap-server", address, "--command-config", file, "--list", "--topic", "ra.*")
+        rig.checks.equal(f"the ranges that match at {address}", listed.stdout.split(), ["range0", "range1", "range2"])
 
 
 def right_to_link(rig):
@@ -290,7 +276,7 @@ def right_to_link(rig):
 
 def main(binaries, kind, *chosen):
     require("krb5kdc", "openssl")
-    parts = [logins, wrong_credentials, least_rights, acls_and_quotas, fencing_by_acls, right_to_link]
+    parts = [logins, wrong_credentials, least_rights, acls_and_quotas, fencing_by_acls, ranges_of_hosts, right_to_link]
     return run_parts("link_security", parts, binaries, chosen,
                      lambda stack, folder, jars: make_secure_source(stack, binaries, folder, jars), kind)
 
