@@ -9,6 +9,7 @@
 #include "broker/quota/entity.h"
 #include "lib/base/collections.h"
 #include "lib/jobs/in_parallel.h"
+#include "lib/jobs/signal.h"
 #include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
@@ -18,19 +19,12 @@ using kafka::LinkState;
 
 // A check names every user that is missing, unless there are very many.
 constexpr std::size_t kNamedMax = 100;
-constexpr std::size_t kNameBytesMax = 250;
 
 void add_list(Findings& findings, const char* kind, std::string_view sentence,
               const std::vector<std::string>& names) {
-    std::string list;
-    for (std::size_t i = 0; i < std::min(names.size(), kNamedMax); ++i) {
-        list += (i == 0 ? "" : ", ") + names[i].substr(0, kNameBytesMax);
-    }
-    if (names.size() > kNamedMax) {
-        list += fmt::format(" and {} more", names.size() - kNamedMax);
-    }
     if (!names.empty()) {
-        findings.push_back({kind, false, fmt::format("{}: {}", sentence, list)});
+        findings.push_back(
+            {kind, false, fmt::format("{}: {}", sentence, summary_of(names, ", ", kNamedMax))});
     }
 }
 
@@ -71,7 +65,14 @@ Job<> check_groups(const LinkContext& link, OffsetCopy& offsets, Findings& findi
             {"groups", false,
              "the link has no pattern of groups, so consumers find no offsets here"});
     }
-    const auto found = co_await offsets.run(false);
+    // A new cluster takes a moment to get its coordinators.
+    runtime::Loop& loop = link.controls.runtime.loop;
+    const Instant end = loop.now() + 5s;
+    auto found = co_await offsets.run(false);
+    while (!found && found.error().code == Errc::busy && loop.now() < end) {
+        CO_TRY(co_await jobs::after(loop, 200ms));
+        found = co_await offsets.run(false);
+    }
     if (!found) {
         findings.push_back({"groups", true, found.error().message});
         co_return {};

@@ -323,7 +323,7 @@ Job<> LinkSetup::release_topics(Trial& trial) const {
                             !trial.link.settings.takes_topic(topic.name);
         const bool is_ending = trial.link.record.is_closed() &&
                                trial.is(kafka::LinkAction::attach) &&
-                               topic.record->phase != mirror::Phase::promoted;
+                               topic.record->phase < mirror::Phase::stopping;
         if (is_ending || (leaves && topic.record->phase == mirror::Phase::rewinding)) {
             co_return fail(Errc::busy, fmt::format("the logs of {} are being changed", topic.name));
         }
@@ -361,12 +361,14 @@ Job<> LinkSetup::store(const Trial& trial) const {
             record.settings = trial.link.record.settings;
         }
         record.upstream = trial.link.record.upstream;
-        for (const std::string& topic : trial.choice.created) {
-            record.detached.erase(topic);
-        }
         if (record.is_closed() &&
             !(trial.choice.created.empty() && trial.choice.existing.empty())) {
+            // Any other topic may have been deleted here since the link has ended.
+            record.detached.merge(topic_names(trial.link));
             record.phase = LinkPhase::open;
+        }
+        for (const std::string& topic : trial.choice.created) {
+            record.detached.erase(topic);
         }
         return {};
     };

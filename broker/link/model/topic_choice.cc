@@ -1,10 +1,8 @@
 #include "broker/link/model/topic_choice.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <span>
 
 #include "lib/base/collections.h"
 #include "lib/kafka/link_terms.h"
@@ -161,12 +159,18 @@ bool leads_back(const kafka::DescribeLinksResponse::Link& link, const std::strin
     return !has_ended(link.state) && std::ranges::count(link.upstream_cluster_ids, cluster_id) > 0;
 }
 
-std::string summary_of(const std::vector<std::string>& sentences) {
-    // A sentence may end with a command, so it is cut only if it is absurdly long.
-    const std::size_t shown = std::min<std::size_t>(sentences.size(), 8);
-    return fmt::format(
-        "{:.2000}{}", fmt::join(std::span(sentences).first(shown), "; "),
-        shown < sentences.size() ? fmt::format("; and {} more", sentences.size() - shown) : "");
+// A sentence may end with a command, so it is cut only if it is very long. The result fits into a
+// string of the protocol.
+std::string summary_of(const std::vector<std::string>& sentences, std::string_view separator,
+                       std::size_t most) {
+    std::string text;
+    for (std::size_t i = 0; i < sentences.size(); ++i) {
+        if (i == most || text.size() > 20'000) {
+            return fmt::format("{}{}and {} more", text, separator, sentences.size() - i);
+        }
+        text += fmt::format("{}{:.2000}", i == 0 ? "" : separator, sentences[i]);
+    }
+    return text;
 }
 
 }  // namespace millrace::broker::link

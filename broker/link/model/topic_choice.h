@@ -67,6 +67,7 @@ bool has_ended(std::string_view state);
 bool leads_back(const kafka::DescribeLinksResponse::Link& link, const std::string& cluster_id);
 
 // The first few sentences, and the number of the others.
-std::string summary_of(const std::vector<std::string>& sentences);
+std::string summary_of(const std::vector<std::string>& sentences, std::string_view separator = "; ",
+                       std::size_t most = 8);
 
 }  // namespace millrace::broker::link

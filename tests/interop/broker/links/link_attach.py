@@ -172,6 +172,11 @@ def promoted_topic(rig):
     rig.checks.check("a promoted topic stays deleted", "t" not in link.target.topics())
     link.run("attach", "--topics", "t")
     link.await_copy(PLACE)
+    link.run("promote")
+    link.target.delete("t")
+    link.run("attach", "--topics", "later")
+    await_round(link, "last")
+    rig.checks.check("also when another topic opens the link again", "t" not in link.target.topics())
 
 
 def narrowed_link(rig):
