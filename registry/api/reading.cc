@@ -117,15 +117,16 @@ Outcome with_text(const Question& question, std::string_view context, const Cont
     }
     if (question.findings == nullptr || question.findings->source != content.text) {
         auto dependencies = dependencies_of(question.state, context, content);
-        if (!dependencies) {
-            return answer(render(content.text));
-        }
-        return Decision{.examination = Examination{.content = content,
-                                                   .dependencies = *std::move(dependencies),
-                                                   .format = format}};
+        return Decision{.examination =
+                            Examination{.content = content,
+                                        .dependencies = dependencies.value_or(Dependencies()),
+                                        .format = format}};
     }
-    // A text that our parser refuses, or whose type has no such format, is served as it is stored.
     const std::string& formatted = question.findings->formatted;
+    if (formatted.empty() && content.type == kAvroType && format == "resolved") {
+        return refuse(Code::bad_schema, "The schema is invalid or too deep for format=resolved");
+    }
+    // Protobuf that does not compile, and a type without this format, are served as they are stored.
     return answer(render(formatted.empty() ? content.text : formatted));
 }
 

@@ -46,7 +46,8 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject,
                 .normalizes = question.call.flag("normalize") ||
                               config_text(state, subject, "normalize") == "true",
                 .right = question.rights.require(operation, subject)};
-    if (!offer.right && !question.rights.is_referred_to(subject)) {
+    if (!offer.right &&
+        (question.call.keeps_latest_schema || !question.rights.is_referred_to(subject))) {
         OR_REFUSE(offer.right);
     }
     if (question.call.keeps_latest_schema) {

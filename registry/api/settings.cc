@@ -40,17 +40,26 @@ const OrderedJson* nearest(const State& state, KeyType type, std::string_view su
     return nullptr;
 }
 
-// Contexts also inherit from the default one, on which the settings of version 0.5 rely.
-const OrderedJson* inherited(const State& state, KeyType type, std::string_view subject,
-                             std::string_view member = {}) {
-    const OrderedJson* const value = nearest(state, type, subject, member);
-    return value != nullptr ? value : nearest(state, type, "", member);
-}
-
 std::string member_text(const OrderedJson* value, std::string_view member,
                         std::string_view otherwise = {}) {
     return value == nullptr || json_in(*value, member).empty() ? std::string(otherwise)
                                                                : value->find(member)->text;
+}
+
+// Contexts also inherit from the default one, on which the settings of version 0.5 rely. They
+// inherit nothing that loosens a check, and __GLOBAL lifts none of its restrictions.
+const OrderedJson* inherited(const State& state, KeyType type, std::string_view subject,
+                             std::string_view member) {
+    const OrderedJson* const value = nearest(state, type, subject, member);
+    const OrderedJson* const of_default = nearest(state, type, "", member);
+    const std::string text = member_text(of_default, member);
+    if (value == nullptr) {
+        const bool loosens =
+            text == "LENIENT" || member == "compatibilityGroup" || member == "validateNewSchemas";
+        return loosens ? nullptr : of_default;
+    }
+    const bool restricts = subject != kEveryContext && (text == "STRICT" || text == "READONLY");
+    return restricts && value == state.setting(type, kEveryContext) ? of_default : value;
 }
 
 // Whether the level makes all the comparisons of the other one.
@@ -113,7 +122,7 @@ std::string setting_json(const Question& question, KeyType type, const std::stri
     if (type == KeyType::mode) {
         return ObjectText().text("mode", mode_name_of(state, subject)).close();
     }
-    return merged(inherited(state, type, subject),
+    return merged(nearest(state, type, subject),
                   ObjectText().text(kLevel, level_of(question, subject)).close());
 }
 

@@ -173,6 +173,7 @@ def rollback(api, equal):
 def parameters(api, equal):
     for name, line, body in [("schemaTagsToAdd", "POST /subjects/tags/versions", avro() | {"schemaTagsToAdd": [{"tags": ["PII"]}]}),
                              ("force", "POST /subjects/tags/versions?force=true", avro()),
+                             ("format", "GET /subjects/broken/versions/1?format=resolved", None),
                              ("ruleType", "GET /schemas?ruleType=CEL", None),
                              ("format", "GET /schemas/ids/1?format=ignore_extensions", None),
                              ("aliasForDeks", "PUT /config/tags", {"normalize": True, "aliasForDeks": "a"})]:
@@ -191,13 +192,17 @@ def parameters(api, equal):
 
 
 def every_context(api, equal):
-    api.ask("PUT /config", {"compatibility": "NONE"})
+    api.ask("PUT /config", {"compatibility": "NONE", "validateNewSchemas": False})
+    equal("another context still refuses faults", (api.add("lax", avro(WRONG)), api.add(":.prod:lax", avro(WRONG))), (1, 42201))
     equal("NONE stays in the default context", api.add(":.prod:old", {"schema": '"int"'}), 40901)
     api.ask("PUT /config/:.__GLOBAL:", {"compatibility": "FULL"})
     equal("__GLOBAL has a level for all", [api.add(":.prod:a", {"schema": one}) for one in ('"int"', '"long"')], [1, 40901])
     api.ask("PUT /mode/:.__GLOBAL:", {"mode": "READONLY"})
     equal("and a mode", api.add("frozen", avro()), 42205)
-    api.ask("DELETE /mode/:.__GLOBAL:")
+    api.ask("PUT /mode/:.__GLOBAL:", {"mode": "READWRITE"})
+    api.ask("PUT /mode", {"mode": "READONLY"})
+    equal("which lifts no restriction", api.add(":.prod:frozen", avro()), 42205)
+    api.ask("DELETE /mode")
 
 
 def old_clients(api, equal):
