@@ -262,7 +262,7 @@ void describe(FieldVisitor& v, ClusterLinkStatus& status) {
                 {.doc = "The patterns in spec.cutOvers whose failover has been requested."},
                 {.length_max = kLinkPatternMax});
     v.text_list("attached", status.attached,
-                {.doc = "The patterns in spec.attach that have been carried out."},
+                {.doc = "The patterns in spec.attach that are done, or may have been."},
                 {.length_max = kLinkPatternMax});
     v.text("settingsVersion", status.settings_version,
            {.doc = "Identifies the settings and credentials that were last given to the brokers. "

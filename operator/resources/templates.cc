@@ -28,10 +28,8 @@ void add_missing(const std::map<std::string, std::string>& entries, const char* 
 // The default meets the Pod Security Standard "restricted", together with the container's context.
 json security_context(const Node& node) {
     const api::PodTemplate& pod = node.pod;
-    const auto found = pod.spec.find("securityContext");
-    const json given = found == pod.spec.end() || found->second.empty()
-                           ? json::object()
-                           : json_or_null(found->second);
+    const std::string text = value_or(pod.spec, "securityContext", "");
+    const json given = text.empty() ? json::object() : json_or_null(text);
     json context = {{"runAsNonRoot", !given.contains("runAsUser") || given["runAsUser"] != 0},
                     {"seccompProfile", {{"type", "RuntimeDefault"}}}};
     // OnRootMismatch saves a walk over all files at each start. But earlier releases ran a context

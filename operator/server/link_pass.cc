@@ -187,6 +187,8 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
 
     void send(const reconcile::LinkRequest& wanted) {
         if (wanted.action == kafka::LinkAction::remove && !wanted.topics.empty()) {
+            const std::string text = "Mirror " + wanted.topics + " is deleted like its source.";
+            record_event(x_world, *x_object, reconcile::Announce{true, "TopicDeleted", text});
             x_brokers->remove({wanted.topics}, [self = shared_from_this()](const auto& done) {
                 self->take_answer(done ? Status() : fail(Errc::busy, done.error().message));
             });

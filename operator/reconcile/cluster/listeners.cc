@@ -65,8 +65,7 @@ Address address_of(const ClusterInput& input, const ServiceSpec& service) {
     if (service.exposure->route) {
         return route_address(input, service);
     }
-    const auto found = input.services.find(service.name);
-    const ServiceView view = found == input.services.end() ? ServiceView() : found->second;
+    const ServiceView view = value_or(input.services, service.name, {});
     if (service.exposure->type == "NodePort") {
         return {std::string(resources::kHostAddress), view.node_port};
     }

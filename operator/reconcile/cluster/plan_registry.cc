@@ -40,9 +40,8 @@ std::string registry_url_at(const ClusterInput& input, const std::string& host) 
 
 bool restricts_access(const api::KafkaClusterSpec& spec) {
     return !spec.security.authorization.empty() ||
-           std::ranges::any_of(spec.listeners, [](const api::ListenerSpec& one) {
-               return !one.authentication.empty();
-           });
+           !std::ranges::all_of(spec.listeners, std::ranges::empty,
+                                &api::ListenerSpec::authentication);
 }
 
 // Whether a client without a login can write the registry's topic anyway.

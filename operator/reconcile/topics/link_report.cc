@@ -55,9 +55,8 @@ void add_stopped_partitions(const ObservedMirror& topic, api::LinkFigures& figur
 }  // namespace
 
 Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view pattern) {
-    if (const auto named = std::ranges::find(link.topics, pattern, &ObservedMirror::name);
-        named != link.topics.end()) {
-        return Mirrors{&*named};
+    if (const ObservedMirror* named = find_by(link.topics, pattern, &ObservedMirror::name)) {
+        return Mirrors{named};
     }
     const kafka::JavaPattern filter = TRY(kafka::topic_filter(pattern));
     Mirrors topics;

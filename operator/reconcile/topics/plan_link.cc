@@ -77,37 +77,37 @@ api::Condition plan_update(const LinkInput& input, LinkPlan& plan) {
     return not_ready("Altering", "the link is being changed");
 }
 
-// Topics that the spec also cuts over are not attached, because they have new records if only the
-// status was lost.
+// Whether the spec wants these topics to be mirrors. Others may have the only copy of records.
+bool wants_mirrors(const LinkInput& input, const std::string& pattern) {
+    const Mirrors own = topics_of(*input.observed, {pattern});
+    const auto overlaps = [&](const api::LinkCutOver& other) {
+        return std::ranges::find_first_of(own, topics_of(*input.observed, other)) != own.end();
+    };
+    return input.link.spec.state == api::LinkGoal::mirroring &&
+           std::ranges::none_of(input.link.spec.cut_overs, overlaps);
+}
+
 std::optional<LinkRequest> next_attachment(const LinkInput& input) {
-    const api::ClusterLinkSpec& spec = input.link.spec;
-    for (const api::LinkAttachment& entry : spec.attachments) {
-        const Mirrors own = topics_of(*input.observed, {entry.topics});
-        const auto overlaps = [&](const api::LinkCutOver& other) {
-            return std::ranges::find_first_of(own, topics_of(*input.observed, other)) != own.end();
-        };
-        if (spec.state == api::LinkGoal::mirroring &&
-            std::ranges::none_of(spec.cut_overs, overlaps) &&
-            std::ranges::count(input.link.status.attached, entry.topics) == 0) {
-            return LinkRequest{LinkAction::attach, entry.topics,
-                               tail_remedy(entry.sets_aside_tail)};
+    for (const auto& [topics, cuts] : input.link.spec.attachments) {
+        if (std::ranges::count(input.link.status.attached, topics) == 0 &&
+            wants_mirrors(input, topics)) {
+            return LinkRequest{LinkAction::attach, topics, tail_remedy(cuts)};
         }
     }
     return std::nullopt;
 }
 
-std::optional<LinkRequest> next_after_deletion(const api::ClusterLinkSpec& spec,
-                                               const ObservedLink& link) {
-    const ObservedMirror* gone = find_by(link.topics, true, [](const ObservedMirror& topic) {
-        return !topic.source_change.empty() && topic.name != kafka::kSchemasTopic &&
-               !is_failing_over(state_of_mirror(&topic));
-    });
-    const bool deletes = spec.on_source_deletion == "Delete";
-    if (gone == nullptr || spec.state == api::LinkGoal::paused ||
-        (!deletes && spec.on_source_deletion != "Detach")) {
-        return std::nullopt;
+std::optional<LinkRequest> next_after_deletion(const LinkInput& input) {
+    const std::string& policy = input.link.spec.on_source_deletion;
+    const LinkAction action = policy == "Delete" ? LinkAction::remove : LinkAction::detach;
+    for (const ObservedMirror& topic : input.observed->topics) {
+        if ((policy == "Delete" || policy == "Detach") && !topic.source_change.empty() &&
+            topic.name != kafka::kSchemasTopic && is_following(state_of_mirror(&topic)) &&
+            wants_mirrors(input, topic.name)) {
+            return LinkRequest{action, topic.name};
+        }
     }
-    return LinkRequest{deletes ? LinkAction::remove : LinkAction::detach, gone->name};
+    return std::nullopt;
 }
 
 // An entry is carried out once. It must not fail over a later topic, of which nothing is copied.
@@ -292,7 +292,7 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     if (!plan.request && has_other_settings(input)) {
         return plan_update(input, plan);
     }
-    plan.request = plan.request.or_else([&] { return next_after_deletion(spec, link); })
+    plan.request = plan.request.or_else([&] { return next_after_deletion(input); })
                        .or_else([&] { return next_promotion(spec, link); })
                        .or_else([&] { return next_attachment(input); });
     return plan.request ? not_ready("Altering", "the link is being changed")
@@ -302,9 +302,7 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
 // The spec of a resource that is being deleted can still change, and is still carried out.
 api::Condition plan_link_removal(const LinkInput& input, LinkPlan& plan) {
     const auto mirrors =
-        std::ranges::count_if(input.observed->topics, [](const ObservedMirror& topic) {
-            return !is_cut_over(kafka::link_state_of(topic.state));
-        });
+        std::ssize(input.observed->topics) - plan.status.figures.writable_topics.value_or(0);
     if (mirrors == 0) {
         plan.request = {LinkAction::remove};
         return not_ready("Altering", "the link is being removed");
@@ -353,10 +351,15 @@ api::Condition plan_observed_link(const LinkInput& input, LinkPlan& plan) {
     std::erase_if(plan.status.failed_over, [&input](const std::string& pattern) {
         return find_by(input.link.spec.cut_overs, pattern, &api::LinkCutOver::topics) == nullptr;
     });
-    std::erase_if(plan.status.attached, [&input](const std::string& pattern) {
-        return find_by(input.link.spec.attachments, pattern, &api::LinkAttachment::topics) ==
-               nullptr;
-    });
+    // If the status was lost, an entry may have been carried out long ago, and must not cut again.
+    const api::ClusterLinkStatus& before = input.link.status;
+    const bool is_adopted = before.state.empty() && before.settings_version.empty();
+    plan.status.attached.clear();
+    for (const auto& [topics, cuts] : input.link.spec.attachments) {
+        if ((is_adopted && cuts) || std::ranges::count(before.attached, topics) > 0) {
+            plan.status.attached.push_back(topics);
+        }
+    }
     return input.link.metadata.deleting() ? plan_link_removal(input, plan)
                                           : plan_present_link(input, plan);
 }

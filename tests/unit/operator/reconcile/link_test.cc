@@ -287,6 +287,9 @@ TEST_CASE("a deletion at the source is followed only on request, and never for t
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::detach, "b"});
     input.link.spec.on_source_deletion = "Delete";
     REQUIRE(plan_link(input).request == LinkRequest{LinkAction::remove, "b"});
+    input.link.spec.state = api::LinkGoal::promoted;
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::promote});
+    input.link.spec.state = api::LinkGoal::mirroring;
     SECTION("the schemas") {
         input.observed->topics[1].name = "_schemas";
     }
@@ -303,6 +306,13 @@ TEST_CASE("a tail is set aside once, and not again after a cut-over or with a ne
     REQUIRE(plan.request ==
             LinkRequest{LinkAction::attach, "a", kafka::LinkRemedy::set_aside_tail});
     SECTION("it is done") {
+        take_link_answer(input, {}, plan);
+        input.link.status = plan.status;
+    }
+    SECTION("the link is adopted without a status") {
+        input.link.status = {};
+        plan = plan_link(input);
+        REQUIRE(plan.request == LinkRequest{LinkAction::update});
         take_link_answer(input, {}, plan);
         input.link.status = plan.status;
     }
