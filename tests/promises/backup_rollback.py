@@ -61,12 +61,33 @@ def there_and_back(rig, old):
     rig.checks.equal("after the level was lowered, the earlier release has a backup again", backups.run("verify")["faults"], [])
 
 
+def mixed_cluster(rig, old):
+    """The controller's role goes from the earlier release to this one, and back."""
+    site = rig.new_site(Directory(rig.folder / "bucket").properties(), 2, BACKUP)
+    new, backups = site.brokers[0].command, Backups(site.router)
+    for broker in site.brokers:
+        broker.command = old
+    site.write(place := site.start().create("events"), "value")
+    backups.await_cut()
+    upgraded, other = site.brokers
+    for broker, command in (upgraded, new), (other, old), (upgraded, new), (other, new):
+        broker.stop()
+        broker.command = command
+        site.start().write(place, "value")
+        backups.await_cut()
+    backups.restore(topic="events", new_name="again")
+    rig.checks.equal("every controller has taken cuts", site.values("again-0"), ["value"] * 5)
+
+
 def main(binaries, old_broker=None):
     def earlier_release(rig):
         there_and_back(rig, [pathlib.Path(old_broker).resolve()])
 
+    def rolling_upgrade(rig):
+        mixed_cluster(rig, [pathlib.Path(old_broker).resolve()])
+
     old_broker = old_broker or build_release(RELEASE, pathlib.Path(binaries).resolve().parent / "releases" / RELEASE)
-    return run_parts("backup_rollback", [earlier_release], binaries, []) if old_broker else SKIPPED
+    return run_parts("backup_rollback", [earlier_release, rolling_upgrade], binaries, []) if old_broker else SKIPPED
 
 
 if __name__ == "__main__":

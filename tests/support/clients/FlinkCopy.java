@@ -32,6 +32,7 @@ public class FlinkCopy {
         KafkaSink<String> sink = KafkaSink.<String>builder().setKafkaProducerConfig(client).setTransactionalIdPrefix(args[2])
                 .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
                 .setRecordSerializer(KafkaRecordSerializationSchema.builder().setTopic(args[2])
+                        .setKeySerializationSchema(new SimpleStringSchema())
                         .setValueSerializationSchema(new SimpleStringSchema()).build()).build();
         flink.fromSource(source, WatermarkStrategy.noWatermarks(), "source").uid("source").sinkTo(sink).uid("sink");
         JobClient job = flink.executeAsync();

@@ -59,7 +59,7 @@ def estate(rig):
     tool(rig, new.site, "features", "upgrade --feature group.version=1 --feature transaction.version=2 --feature share.version=1")
     for grant in (f"{USER} --resource-pattern-type prefixed --topic shop. --group shop. --transactional-id shop.",
                   f"{USER} --transactional-id connect-cluster-shop.connect", "link --operation Read --operation DescribeConfigs --topic *",
-                  "link --operation Describe --operation DescribeConfigs --group * --cluster"):
+                  "link --operation Describe --operation DescribeConfigs --group * --cluster", "link --operation ClusterAction --cluster"):
         tool(rig, old.site, "acls", f"--add --allow-principal User:{grant}")
     applications = [*(Consumers(name, PACKAGES["go"], name) for name in ("kafka-go", "sarama")), Consumers("kafka-python"),
                     Consumers("librdkafka"), Consumers("kafkajs", "node", CLIENT_SOURCES / "counted_reader.js"),
