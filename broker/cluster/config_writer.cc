@@ -33,17 +33,20 @@ Result<controller::ConfigMap> changed_config(BytesView stored, const api::Config
         config.insert(present->extract(std::string(settings::kMirrorSetting)));
         config.insert(present->extract(std::string(settings::kRestoreSetting)));
     }
-    const auto noted = config.extract(std::string(settings::kLocalSettings));
-    auto local = to_set<std::string>(words_of(noted ? noted.mapped() : "", ","));
+    const std::string local_key(settings::kLocalSettings);
+    auto local =
+        to_set<std::string>(words_of(present ? value_or(*present, local_key, "") : "", ","));
+    config.erase(local_key);
     for (const auto& [key, value] : changes) {
         if (is_by_client || !local.contains(key)) {
             config = api::after_changes(std::move(config), {{key, value}});
-            local.erase(key);
         }
-        if (is_by_client && value) {
+        // A replacement repeats the values that it does not mean to change.
+        if (is_by_client && !(replace && present && value == optional_value(*present, key))) {
             local.insert(key);
         }
     }
+    std::erase_if(local, [&](const std::string& key) { return !config.contains(key); });
     const std::string* mirror = find_value(config, std::string(settings::kMirrorSetting));
     if (mirror != nullptr && !local.empty()) {
         config.emplace(settings::kLocalSettings, fmt::to_string(fmt::join(local, ",")));

@@ -57,11 +57,10 @@ class AclGrants final : public GrantKind {
             {.type = kafka::ResourceType::cluster, .name = std::string(kafka::kClusterResource)},
             {});
         const AclChoice choice = choose_acls(listed, x_here);
-        Grants source;
         for (const kafka::AclBinding& acl : choice.wanted) {
-            source[x_acls.try_emplace(key_of(acl), acl).first->first];
+            x_source[x_acls.try_emplace(key_of(acl), acl).first->first];
         }
-        CO_TRY(co_await copy_grants(x_link, MadeKind::acls, source, *this));
+        CO_TRY(co_await copy_grants(x_link, MadeKind::acls, x_source, *this));
         co_return choice.problems.empty() ? Status()
                                           : fail(Errc::conflict, summary_of(choice.problems));
     }
@@ -79,6 +78,13 @@ class AclGrants final : public GrantKind {
                 }
             }
         }
+        for (const auto& [key, acl] : x_acls) {
+            const bool restricts =
+                x_source.contains(key) == denies(acl) && own.contains(key) != denies(acl);
+            if (restricts && has_moved(acl)) {
+                x_held.insert(acl);
+            }
+        }
         return own;
     }
 
@@ -92,21 +98,28 @@ class AclGrants final : public GrantKind {
                covers_name(pattern, {.type = kafka::ResourceType::topic, .name = *first});
     }
 
-    // The ACLs of other applications go on being copied, and so does every new permission.
+    bool has_moved(const kafka::AclBinding& acl) const {
+        if (x_link.record.phase != LinkPhase::open || covers_promoted(acl.pattern)) {
+            return true;
+        }
+        if (acl.pattern.type != kafka::ResourceType::topic) {
+            return x_moved.contains(acl.entry.principal);
+        }
+        const auto record = value_or(x_link.controls.records, acl.pattern.name, nullptr);
+        return acl.pattern.pattern_type == kafka::PatternType::literal && record != nullptr &&
+               record->link == x_link.name && record->is_failover;
+    }
+
+    // A change that grants more waits with a held one that would have limited it.
     std::string_view hold(const std::string& key, bool is_removed) const override {
         const kafka::AclBinding& acl = x_acls.at(key);
-        if (x_here.locks_out(acl, is_removed)) {
-            return kWouldLockOut;
+        const auto limits = [&](const kafka::AclBinding& held) {
+            return is_removed ? may_override(acl, held) : may_override(held, acl);
+        };
+        if (x_held.contains(acl) || std::ranges::any_of(x_held, limits)) {
+            return kHeldForPromotion;
         }
-        const bool is_of_topic = acl.pattern.type == kafka::ResourceType::topic;
-        const auto* const record = find_value(x_link.controls.records, acl.pattern.name);
-        const bool has_moved =
-            x_link.record.phase != LinkPhase::open || covers_promoted(acl.pattern) ||
-            (is_of_topic
-                 ? acl.pattern.pattern_type == kafka::PatternType::literal && record != nullptr &&
-                       (*record)->link == x_link.name && (*record)->is_failover
-                 : x_moved.contains(acl.entry.principal));
-        return has_moved && (is_removed || denies(acl)) ? kHeldForPromotion : "";
+        return x_here.locks_out(acl, is_removed) ? kWouldLockOut : "";
     }
 
     // Nothing is granted before the new denials are in force.
@@ -152,6 +165,8 @@ class AclGrants final : public GrantKind {
     api::Authorization& x_own;
     AclSurroundings x_here;
     std::map<std::string, kafka::AclBinding> x_acls;  // of both clusters
+    Grants x_source;
+    std::set<kafka::AclBinding> x_held;  // their change would restrict what has moved
     std::set<std::string> x_promoted;
     std::set<std::string> x_moved;  // the principals with ACLs on those topics
 };

@@ -7,7 +7,6 @@
 #include "broker/acl/nodes.h"
 
 namespace millrace::broker::link {
-namespace {
 
 using kafka::AclOperation;
 
@@ -16,7 +15,8 @@ bool may_override(const kafka::AclBinding& denial, const kafka::AclBinding& perm
     const std::string& denied = denial.entry.principal;
     const std::string& allowed = permission.entry.principal;
     const AclOperation operation = denial.entry.operation;
-    return (covers_name(denial.pattern, permission.pattern) ||
+    return denies(denial) && !denies(permission) &&
+           (covers_name(denial.pattern, permission.pattern) ||
             covers_name(permission.pattern, denial.pattern)) &&
            (denied == allowed || denied == "User:*" || allowed == "User:*" ||
             !denied.starts_with("User:")) &&
@@ -24,8 +24,6 @@ bool may_override(const kafka::AclBinding& denial, const kafka::AclBinding& perm
             operation == AclOperation::describe || operation == AclOperation::describe_configs ||
             permission.entry.operation == AclOperation::all);
 }
-
-}  // namespace
 
 // Without an ACL of the cluster, the brokers rely on allow.everyone.if.no.acl.found. Whoever has
 // ClusterAction may be another broker.
@@ -39,38 +37,43 @@ bool AclSurroundings::locks_out(const kafka::AclBinding& acl, bool is_removed) c
            (of_cluster.empty() || (is_of_brokers && denies(acl) != is_removed));
 }
 
+// An ACL that must have no effect gets a host that matches nobody, because it still has to hide its
+// resource from allow.everyone.if.no.acl.found.
 AclChoice choose_acls(const std::vector<kafka::AclBinding>& source, const AclSurroundings& here) {
+    constexpr std::string_view kNowhere = "nowhere";
     AclChoice choice;
     std::vector<kafka::AclBinding> lost_denials;
-    for (const kafka::AclBinding& acl : source) {
-        std::string problem;
-        if (const Status valid = acl::check_binding(acl); !valid) {
-            problem = "cannot be stored here: " + valid.error().message;
-        } else if (here.locks_out(acl, false)) {
-            problem = kWouldLockOut;
-        } else if (acl.entry.host.contains('/') && !here.source_has_ranges && !denies(acl)) {
-            // It must still hide its resource from allow.everyone.if.no.acl.found.
-            std::ranges::replace(choice.wanted.emplace_back(acl).entry.host, '/', '-');
-            problem = "is copied without effect, because the source knows no ranges of hosts";
-        } else {
+    for (const kafka::AclBinding& theirs : source) {
+        kafka::AclBinding acl = theirs;
+        bool is_lost = !acl.entry.principal.starts_with("User:");
+        std::string problem = is_lost ? "names no user" : "";
+        const bool is_usable =
+            acl::host_range(acl.entry.host) && (here.source_has_ranges || denies(acl));
+        if (acl.entry.host.contains('/') && !is_usable) {
+            acl.entry.host = kNowhere;
+            is_lost = here.source_has_ranges;
+            problem = "has no effect here, because one of the clusters knows no such range";
+        }
+        if (const Status valid = acl::check_binding(acl); valid && !here.locks_out(acl, false)) {
             choice.wanted.push_back(acl);
-            problem = acl.entry.principal.starts_with("User:") ? "" : "names no user";
+        } else {
+            is_lost = true;
+            problem = valid ? std::string(kWouldLockOut) : "is refused: " + valid.error().message;
         }
         if (!problem.empty()) {
-            choice.problems.push_back(describe_acl(acl) + " " + problem);
+            choice.problems.push_back(describe_acl(theirs) + " " + problem);
         }
-        if (!problem.empty() && denies(acl) && acl.entry.operation != AclOperation::unknown) {
+        if (is_lost && denies(acl) && acl.entry.operation != AclOperation::unknown) {
             lost_denials.push_back(acl);
         }
     }
-    std::erase_if(choice.wanted, [&](const kafka::AclBinding& acl) {
+    for (kafka::AclBinding& acl : choice.wanted) {
         const auto overrides = [&](const auto& denial) { return may_override(denial, acl); };
-        const bool is_unsafe = !denies(acl) && std::ranges::any_of(lost_denials, overrides);
-        if (is_unsafe) {
-            choice.problems.push_back(describe_acl(acl) + " is left out, because a Deny limits it");
+        if (std::ranges::any_of(lost_denials, overrides)) {
+            choice.problems.push_back(describe_acl(acl) + " has no effect here without its Deny");
+            acl.entry.host = kNowhere;
         }
-        return is_unsafe;
-    });
+    }
     return choice;
 }
 

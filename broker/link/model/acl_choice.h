@@ -23,6 +23,7 @@ inline constexpr std::string_view kWouldLockOut =
     "does not follow the source, because that could lock the brokers out; add them to super.users";
 
 AclChoice choose_acls(const std::vector<kafka::AclBinding>& source, const AclSurroundings& here);
+bool may_override(const kafka::AclBinding& denial, const kafka::AclBinding& permission);
 std::string describe_acl(const kafka::AclBinding& acl);
 
 inline bool covers_name(const kafka::ResourcePattern& pattern,

@@ -62,10 +62,12 @@ class IamLogin final : public sasl::Login {
  private:
     std::unique_ptr<sasl::ClientExchange> exchange(const std::string& host,
                                                    const object_store::Credentials& keys) const {
-        const std::string front = host.substr(0, host.rfind(".amazonaws.com"));
-        const std::string region =
-            x_entry.option("awsRegion")
-                .value_or(front == host ? "us-east-1" : front.substr(front.rfind('.') + 1));
+        std::string region = "us-east-1";
+        for (const std::string& label : words_of(host, ".")) {
+            const bool is_region = label.find('-') == 2 && std::ranges::count(label, '-') >= 2;
+            region = is_region ? label : region;
+        }
+        region = x_entry.option("awsRegion").value_or(region);
         runtime::HttpRequest request{
             .query = {{"Action", "kafka-cluster:Connect"}, {"X-Amz-Expires", "900"}},
             .headers = {{"host", host}}};

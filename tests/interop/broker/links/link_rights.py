@@ -6,6 +6,7 @@ Usage: link_rights.py BIN [PART...]
 """
 import sys
 
+from harness.clients.aged_router import CONTROLLER
 from harness.servers.rig import run_parts
 from harness.servers.site_rights import (ALL, AUTHORIZER, DENY, DESCRIBE, GROUP, PREFIXED, READ, WRITE, acl, grant, quotas, revoke,
                                          set_quota, users)
@@ -73,6 +74,10 @@ def single_topics(rig):
     revoke(east, *acls)
     await_rights(rig, link, "only the application that has moved keeps its rights", {"app"})
     link.await_status("User:app[^;]*Group[^;]*since a promotion")
+    grant(east, acl("new", READ, TOPIC, "moved", permission_type=DENY))
+    grant(east, acl("new", READ, TOPIC, "*"))
+    link.await_status("Allow User:new[^;]*since a promotion")
+    rig.checks.equal("no Allow arrives without the Deny that limits it", users(west), {"app"})
 
 
 def local_changes(rig):
@@ -114,9 +119,11 @@ def ranges(rig):
 
 def kept_records(rig):
     east, west = two_sites(rig)
+    east.configure("t", {"segment.ms": "6000"})
     link = follow(rig, east, west, "--keep-log-start")
     before = west.settings("t")
-    west.configure("t", {"max.message.bytes": "7000"})
+    configs = [dict(name=name, value=value) for name, value in (west.settings("t", 1) | {"max.message.bytes": "7000"}).items()]
+    west.router.call(CONTROLLER, "AlterConfigs", 1, resources=[dict(resource_type=TOPIC, resource_name="t", configs=configs)])
     east.configure("t", {"retention.ms": "1", "retention.bytes": "1", "cleanup.policy": "compact,delete", "segment.ms": "5000"})
     link.wait(lambda: west.settings("t")["segment.ms"] == "5000", "a harmless setting follows")
     rig.checks.equal("no other does", west.settings("t"), before | {"max.message.bytes": "7000", "segment.ms": "5000"})

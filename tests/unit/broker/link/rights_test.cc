@@ -5,6 +5,7 @@
 #include "broker/link/model/mirror_settings.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/collections.h"
+#include "tests/support/manual_loop.h"
 
 namespace millrace::broker::link::rights_test {
 namespace {
@@ -63,17 +64,19 @@ TEST_CASE("A Deny that cannot be enforced here holds back the permissions that i
     const auto lost =
         GENERATE(on_group("a/b", "User:eve", deny), on_group("a", "User:eve", deny, "[::1]/64"));
     const AclChoice choice = choose_acls({eve, bob, lost}, {});
-    REQUIRE(choice.wanted == Acls{bob});
+    REQUIRE(choice.wanted.at(0) == on_group("*", "User:eve", allow, "nowhere"));
+    REQUIRE(choice.wanted.at(1) == bob);
     REQUIRE(choice.problems.size() == 2);
     const auto role = on_group("a", "Group:guests", deny);
-    REQUIRE(choose_acls({eve, bob, role}, {}).wanted == Acls{role});
+    REQUIRE(choose_acls({bob, role}, {}).wanted ==
+            Acls{on_group("*", "User:bob", allow, "nowhere"), role});
 }
 
 TEST_CASE("A range of hosts permits nothing if it does not at the source") {
     const Acls source{on_group("a", "User:eve", allow, "10.0.0.0/8")};
     REQUIRE(choose_acls(source, {}).wanted == source);
     const AclChoice choice = choose_acls(source, {.source_has_ranges = false});
-    REQUIRE(choice.wanted == Acls{on_group("a", "User:eve", allow, "10.0.0.0-8")});
+    REQUIRE(choice.wanted == Acls{on_group("a", "User:eve", allow, "nowhere")});
     REQUIRE(choice.problems.size() == 1);
 }
 
@@ -119,6 +122,18 @@ TEST_CASE("A mirror keeps its local settings, and takes only valid ones") {
     const SettingsPlan plan = plan_settings(source, own, defaults, false);
     REQUIRE(plan.changes == Changes{{"segment.ms", "9"}});
     REQUIRE(plan.differences.size() == 1);
+}
+
+TEST_CASE("The IAM login signs for the region in the name of the host") {
+    millrace::testing::ManualLoop loop;
+    const sasl::JaasEntry keys{.options = {{"awsAccessKeyId", "a"}, {"awsSecretAccessKey", "b"}}};
+    const std::string host = GENERATE("b-1.my-old-one.c2.kafka.eu-west-1.amazonaws.com",
+                                      "boot-a.c1.kafka-serverless.eu-west-1.api.aws");
+    std::string token;
+    make_iam_login(loop, keys, nullptr).value()->begin(host, [&](const auto& exchange) {
+        token = to_text(exchange.value()->step({}).value().value());
+    });
+    REQUIRE(token.contains("/eu-west-1/kafka-cluster/aws4_request"));
 }
 
 TEST_CASE("Links store a large trust store once") {
