@@ -8,6 +8,7 @@
 #include "broker/api/call/request_budget.h"
 #include "broker/api/dispatch/gate.h"
 #include "lib/kafka/backup.h"
+#include "lib/kafka/links.h"
 #include "lib/runtime/processors.h"
 
 namespace millrace::broker::api {

@@ -3,6 +3,7 @@
 #include "broker/api/call/handlers.h"
 #include "lib/kafka/backup.h"
 #include "lib/kafka/backup_terms.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::broker::api {
 namespace {
