@@ -241,9 +241,11 @@ void Subjects::encode(const CallPtr& call, const ChangeRequest& change,
         if (encodes_value) {
             encode_part(inquiry, "value", subject);
         }
-        inquiry->finish([then, &record](Call&, json&) {
-            then(record.encoding.empty() ? *record.typed : record);
-        });
+        if (!encodes_key && !encodes_value) {
+            record.properties.clear();
+            record.encoding = answer.empty() ? "" : " No schema applies, so it is plain text.";
+        }
+        inquiry->finish([then, &record](Call&, json&) { then(record); });
     });
 }
 

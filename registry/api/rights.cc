@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/base64.h"
+#include "lib/base/text.h"
 #include "registry/state/subject.h"
 
 namespace millrace::registry {
@@ -29,7 +30,8 @@ bool defines_record(const Content& content, std::string_view name) {
     const std::string simple(name.substr(name.rfind('.') + 1));
     if (content.type == kProtobufType) {
         const auto descriptor = from_base64(content.text);
-        return descriptor ? descriptor->contains(static_cast<char>(simple.size()) + simple)
+        return descriptor ? simple != lower_case(simple) &&
+                                descriptor->contains(static_cast<char>(simple.size()) + simple)
                           : content.text.contains("message " + simple + " ") ||
                                 content.text.contains("message " + simple + "{");
     }

@@ -18,16 +18,6 @@ namespace {
 
 constexpr kafka::AclOperations kAllOperations = INT32_MAX;
 
-struct TokenLogin final : sasl::Login {
-    explicit TokenLogin(std::string_view text) : token(text) {}
-    std::string_view mechanism() const override { return "OAUTHBEARER"; }
-    void begin(const std::string&, Callback then) override {
-        then(sasl::make_bearer_exchange(token, {}));
-    }
-
-    std::string token;
-};
-
 }  // namespace
 
 kafka::AclOperations operations_by(const admin::Acls& acls, const std::string& topic) {
@@ -69,7 +59,9 @@ Status Logins::open(Session& session, const std::string& header) const {
     kafka::ClusterClientOptions options =
         brisk(has_own_listener ? x_options.login_kafka : x_options.kafka);
     if (scheme == "bearer" && x_options.takes_tokens && runtime::is_header_value(secret)) {
-        options.connection.login = std::make_unique<TokenLogin>(secret);
+        options.connection.login = std::make_unique<sasl::LocalLogin>(
+            "OAUTHBEARER",
+            [text = std::string(secret)] { return sasl::make_bearer_exchange(text, {}); });
         // The brokers judge the token. Its claims only name and shorten the session.
         const auto token = sasl::JwtEnvelope::parse(secret);
         if (const auto claims = token ? sasl::Jwt::open(*token) : fail(token.error())) {
@@ -108,8 +100,7 @@ jobs::Job<> Logins::read_acls(Session& session) {
     for (const std::string& name : {session.user, std::string(kafka::kAclWildcard)}) {
         auto call = admin::describe_acls({.principal = "User:" + name});
         const auto found = co_await ask(x_cluster, std::move(call));
-        if (is_super_user(session.user) ||
-            admin::refusal_of(found) == kafka::ErrorCode::security_disabled) {
+        if (admin::refusal_of(found) == kafka::ErrorCode::security_disabled) {
             co_return {};
         }
         CO_TRY(with_context("the registry cannot describe the ACLs", found, Errc::io_error));
@@ -156,7 +147,8 @@ jobs::Job<Logins::SessionPtr> Logins::log_in(runtime::HttpHeaders& headers, Cert
     const auto session = std::make_shared<Session>(user, x_loop.now() + kSessionTime);
     CO_TRY(user.empty() ? open(*session, header) : Status());
     x_logging_in.insert(key);
-    auto check = user.empty() ? ask_operations(*session, {}) : read_acls(*session);
+    auto check =
+        user.empty() || is_super_user(user) ? ask_operations(*session, {}) : read_acls(*session);
     const Status accepted = co_await std::move(check);
     x_logging_in.erase(key);
     x_login_ended.notify();

@@ -60,7 +60,7 @@ Replica::Replica(runtime::Loop& loop, runtime::Network& network, runtime::Networ
 jobs::Job<> Replica::tend_topic() {
     for (;;) {
         const Status tended = co_await x_writer.tend(x_loop.now() + kTendingPause);
-        x_is_topic_healthy = tended.has_value();
+        x_is_topic_healthy = tended && !x_writer.has_ledger_failed();
         if (!tended && is_ready()) {
             log_limited(LogLevel::warning, kLogComponent, x_loop.now(),
                         "The check of the topic has failed: {}", tended.error().message);
@@ -75,7 +75,7 @@ void Replica::add_metrics(runtime::MetricText& out) const {
         schemas += ids.size();
     }
     out.single("millrace_registry_ready", "1 if the topic has been read.", is_ready());
-    out.single("millrace_registry_topic_healthy", "0 if the topic is unreadable or not compacted.",
+    out.single("millrace_registry_topic_healthy", "0 if a topic is unusable or not compacted.",
                x_is_topic_healthy);
     out.single("millrace_registry_is_writer", "1 on the elected replica.", x_election.is_writer());
     out.single("millrace_registry_writer_missing", "1 while an election has found no writer.",

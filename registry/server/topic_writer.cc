@@ -30,6 +30,11 @@ kafka::ErrorCode adding_error(const kafka::AddPartitionsToTxnResponse& response)
                : kafka::error_from_wire(topics[0].results_by_partition[0].partition_error_code);
 }
 
+admin::Call<admin::Each<admin::ConfigOwner>> compaction_of(const std::string& topic) {
+    const admin::ConfigEdits edits{{"cleanup.policy", "compact"}};
+    return admin::alter_configs({{{admin::ConfigType::topic, topic}, edits}});
+}
+
 }  // namespace
 
 TopicWriter::TopicWriter(runtime::Loop& loop, runtime::Network& network, const Options& options,
@@ -84,6 +89,7 @@ jobs::Job<std::optional<std::size_t>> TopicWriter::broker_number(std::string nam
 jobs::Job<> TopicWriter::create_topic(std::string name) {
     const auto known = CO_TRY(co_await find_topic(x_cluster, name));
     if (known) {
+        (void)co_await ask(x_cluster, compaction_of(name));  // a consumer may have created it
         co_return {};
     }
     const std::size_t running = x_cluster.view().brokers().size();
@@ -150,9 +156,7 @@ jobs::Job<> TopicWriter::keep_compacted() {
     if (policy == "compact") {
         co_return {};
     }
-    const admin::ConfigEdits edits{{"cleanup.policy", "compact"}};
-    auto call = admin::alter_configs({{{admin::ConfigType::topic, x_options.topic}, edits}});
-    const Status mended = admin::only(co_await ask(x_cluster, std::move(call)));
+    const Status mended = admin::only(co_await ask(x_cluster, compaction_of(x_options.topic)));
     const std::string danger = fmt::format("the topic {} could lose schemas by cleanup.policy={}",
                                            x_options.topic, policy);
     CO_TRY(with_context(danger + "; set it to compact, which the registry cannot", mended,
@@ -189,7 +193,7 @@ jobs::Job<> TopicWriter::try_filling_ledger() {
 }
 
 jobs::Job<> TopicWriter::tend(Instant deadline) {
-    CO_TRY(co_await x_ledger.read());
+    const Status read = co_await x_ledger.read();
     const HighestIds given = x_ledger.ids();
     CO_TRY(co_await x_reader.catch_up(deadline));
     for (const auto& [context, id] : given) {
@@ -201,9 +205,10 @@ jobs::Job<> TopicWriter::tend(Instant deadline) {
         }
     }
     if (!x_reader.leadership()) {
-        co_return {};
+        co_return read;
     }
     const Status compacted = co_await keep_compacted();
+    CO_TRY(read);
     CO_TRY(co_await try_filling_ledger());
     co_return compacted;
 }

@@ -25,6 +25,7 @@ class TopicWriter {
     // Catches up, exchanges the highest ids with the ledger, and mends the topic's cleanup.policy.
     // Any replica may do that at any time.
     jobs::Job<> tend(Instant deadline);
+    bool has_ledger_failed() const { return x_loop.now() < x_ledger_retry; }
     // Creates the topic and fences other writers if necessary, and reads the log to its end.
     // Errors: unsupported (the topic is another registry's, a mirror or not compacted, or the
     // cluster has no transactions).

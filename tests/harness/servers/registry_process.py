@@ -45,6 +45,11 @@ class Registry:
         self.process.terminate()
         return self.process.wait(SECONDS)
 
+    def opener(self):
+        if not self.tls:
+            return PLAIN
+        return urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self.tls))
+
     def call(self, line, body=None, login=None, headers=()):
         """line is a method and a target. Returns the status and the decoded answer."""
         method, target = line.split()
@@ -52,10 +57,8 @@ class Registry:
         if login:
             sent["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
         request = urllib.request.Request(self.url + target, None if body is None else json.dumps(body).encode(), sent, method=method)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self.tls)) \
-            if self.tls else PLAIN
         try:
-            with opener.open(request, timeout=SECONDS) as answer:
+            with self.opener().open(request, timeout=SECONDS) as answer:
                 return answer.status, json.load(answer)
         except urllib.error.HTTPError as error:
             with error:
@@ -75,7 +78,7 @@ class Registry:
 
     def metrics(self):
         """The registry's own series, by their names without the common prefix."""
-        with PLAIN.open(self.url + "/metrics", timeout=SECONDS) as answer:
+        with self.opener().open(self.url + "/metrics", timeout=SECONDS) as answer:
             return {name: float(value) for name, value in re.findall(r"(?m)^millrace_registry_(\S+) (\S+)", answer.read().decode())}
 
     def register(self, subject, schema, **options):

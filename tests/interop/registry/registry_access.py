@@ -136,6 +136,7 @@ def main():
         references_and_names(checks, second)
         tokens_and_certificates(checks, (first, second), acl, lambda name: authority.client(clients.issue(name)))
         checks.check("without rights on its ledger it warns", "Ids could be given out again" in first.log.read_text())
+        checks.check("also by a metric", holds_within(lambda: first.metrics()["topic_healthy"] == 0, 40, 0.5))
         tool("kafka-configs.sh", "--bootstrap-server", broker.address, "--alter", "--topic", "_schemas",
              "--add-config", "cleanup.policy=delete")
         checks.check("and of a policy that it may not mend", holds_within(lambda: "set it to compact" in second.log.read_text(), 40, 0.5))

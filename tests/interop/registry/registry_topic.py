@@ -30,9 +30,11 @@ def recreate(site, **options):
 def replayed_dump(rig):
     site, _ = rig.on_directory()
     site.send(site.create("_schemas", settings={"cleanup.policy": "delete"}), dump(70))
+    site.create(LEDGER, settings={"cleanup.policy": "delete"})
     registry = replica(rig, site)
     wait(lambda: site.settings("_schemas")["cleanup.policy"] == "compact", "the policy is mended without any request")
-    wait(lambda: LEDGER in site.topics() and site.offset(f"{LEDGER}-0") > 0, "the ids that were only read are in the ledger")
+    wait(lambda: site.offset(f"{LEDGER}-0") > 0, "the ids that were only read are in the ledger")
+    wait(lambda: site.settings(LEDGER)["cleanup.policy"] == "compact", "which is compacted too")
     registry.stop()
     recreate(site)
     rig.checks.equal("they stay taken in a new topic", replica(rig, site).register("new", '"int"'), 71)
