@@ -296,7 +296,7 @@ void note_gap(const Cut& before, Cut& cut) {
     auto& gaps = cut.header.gaps;
     const std::int64_t from = std::max(before.name.time_ms, cut.header.previous_until_ms);
     const std::int64_t to = cut.name.time_ms;
-    const bool is_late = to - from > round_millis_max(cut.header) && has_news(before, cut, {});
+    const bool is_late = to - from > round_millis_max(before.header) && has_news(before, cut, {});
     // A gap that ends in the future comes from a clock that has been corrected.
     if (!gaps.empty() && to > gaps.back().from_ms &&
         (!before.name.is_whole || to < gaps.back().to_ms)) {

@@ -232,7 +232,8 @@ Result<kafka::CutDeparture> Eraser::choose_topic(const Catalogue& catalogue,
 // It watches for two intervals, which needs no clock of that cluster. An idle one takes no cuts.
 Job<> Eraser::check_silent() const {
     if (!is_own()) {
-        CO_TRY(co_await check_no_answer(x_backup.store(), x_loop, x_backup.cluster_id()));
+        const std::string directory = bucket::cluster_directory(x_backup.cluster_id());
+        CO_TRY(co_await check_no_answer(x_backup.store(), x_loop, directory));
     }
     if (x_cuts.empty()) {
         co_return {};
@@ -253,11 +254,9 @@ Job<> Eraser::check_silent() const {
 }
 
 Job<> Eraser::purge(Progress& progress) {
-    std::set<CutName> cuts(x_cuts.begin(), x_cuts.end());
     const auto pins = CO_TRY(co_await x_backup.list_pins());
-    for (const Pin& pin : pins) {
-        cuts.insert(pin.cut);
-    }
+    auto cuts = to_set<CutName>(pins, &Pin::cut);
+    cuts.insert(x_cuts.begin(), x_cuts.end());
     const auto catalogue = CO_TRY(co_await read_catalogue(x_backup, {cuts.begin(), cuts.end()}));
     const auto purged = CO_TRY(co_await x_backup.list_purged());
     const kafka::CutDeparture topic = CO_TRY(choose_topic(catalogue, purged));
@@ -376,8 +375,8 @@ Job<std::vector<std::string>> Eraser::run(Progress& progress) {
 
 }  // namespace
 
-Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string cluster_id) {
-    const std::string prefix = bucket::writers_prefix(cluster_id);
+Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string directory) {
+    const std::string prefix = directory + bucket::writers_prefix("");
     bucket::MarkNames marks;
     const auto note = [&](const auto& object) { marks.emplace(last_part(object.key)); };
     CO_TRY(co_await store.visit(prefix, note));
@@ -400,7 +399,7 @@ Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::stri
         Errc::invalid_argument,
         fmt::format("nothing is changed, because the cluster {} is running, and uses its "
                     "tiered records",
-                    cluster_id));
+                    directory));
 }
 
 bool is_erasure(const Command& command) {

@@ -17,7 +17,7 @@ struct OwnCluster {
 };
 
 // A cluster with tiered topics answers the roll call even if it is idle, or has no backup any more.
-Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string cluster_id);
+Job<> check_no_answer(bucket::StoreAccess& store, runtime::Loop& loop, std::string directory);
 
 bool is_erasure(const Command& command);
 // It can be run again after a failure. Errors: also not_found; invalid_argument (the topic or the

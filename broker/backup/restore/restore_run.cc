@@ -228,11 +228,9 @@ Job<> pin_origin(archive::Backup origin, kafka::RestoreOrder order, std::string 
     }
     const auto cuts = CO_TRY(co_await origin.list_cuts(origin.keys().cuts_near(own.cut.number)));
     if (!std::ranges::binary_search(cuts, own.cut)) {
-        co_return fail(
-            Errc::already_exists,
-            fmt::format(
-                "the cut to pin in the backup of {} is gone or unknown. Do not start or retire that cluster before its tiered records are copied, by a restore with --read-only or by switching tiering off",
-                origin.cluster_id()));
+        co_return fail(Errc::already_exists,
+                       "the cut to pin is gone or unknown. Do not start or retire " +
+                           origin.cluster_id() + " while topics here are tiered");
     }
     co_return co_await origin.write_pin(own);
 }

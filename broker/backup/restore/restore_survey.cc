@@ -50,8 +50,11 @@ Status check_excluded(const kafka::RestoreOrder& order, const archive::Cut& cut)
     return {};
 }
 
-Job<> count_adoption(std::size_t& count) {
-    ++count;
+Job<> note_adoption(std::map<std::string, std::size_t>& counts, archive::PartitionId /*id*/,
+                    const bucket::Manifest& manifest) {
+    for (const bucket::Origin& origin : manifest.origins) {
+        ++counts[origin.cluster_id];
+    }
     co_return {};
 }
 
@@ -254,12 +257,19 @@ Job<std::uint64_t> RestoreSurvey::local_bytes(archive::PartitionId id, std::uint
 }
 
 Job<> RestoreSurvey::check_room(RestorePlan& plan) const {
-    std::size_t adopted = 0;
-    const Adopter count = [&adopted](const auto&... /*partition*/) {
-        return count_adoption(adopted);
-    };
+    std::map<std::string, std::size_t> origins;
+    const Adopter count = std::bind_front(note_adoption, std::ref(origins));
     const TieredBytes tiered = CO_TRY(co_await read_tiered(plan.lost, count));
-    if (adopted > 0) {
+    const std::string owner = bucket::cluster_directory(x_order.source);
+    for (const auto& [id, partitions] : origins) {
+        const archive::Backup origin(x_backup.store(), id);
+        const auto pins = CO_TRY(co_await origin.list_pins());
+        if (id != x_order.source && std::ranges::count(pins, owner, &archive::Pin::owner) == 0) {
+            plan.obstacles.push_back("no pin keeps the tiered records of the cluster " + id +
+                                     " for this backup any more; --read-only copies them");
+        }
+    }
+    if (const std::size_t adopted = origins[x_order.source]; adopted > 0) {
         plan.sentences.push_back(fmt::format(
             "The tiered segments of {} stay in the bucket, under a pin.{}",
             archive::counted(adopted, "partition"),

@@ -313,11 +313,7 @@ Job<CommandTickets::Response> BackupControl::perform(kafka::RunBackupCommandRequ
 Job<> BackupControl::survey_bucket() {
     const auto backup = x_context.broker.backup_of(x_context.services.cluster_id);
     x_surveyed_at = x_context.broker.loop().now();
-    if (!backup) {
-        x_pins = std::vector<archive::Pin>();
-    } else {
-        x_pins = co_await backup->list_pins();
-    }
+    x_pins = backup ? co_await backup->list_pins() : std::vector<archive::Pin>();
     if (x_context.services.features.is_being_lowered(kafka::Feature::backup) &&
         !x_has_ended_chain) {
         x_has_ended_chain = (co_await CutChain::end(x_context)).has_value();

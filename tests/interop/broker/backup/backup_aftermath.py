@@ -58,7 +58,7 @@ def third_generation(rig):
     last.assert_whole(place)
     pin.unlink()
     backups.wait(lambda found: "cannot keep the pin" in found["problem"], "the status tells that the pin is lost")
-    text = restore_target(rig, store)[1].refusal("restore", source=second)
+    text = " ".join(restore_target(rig, store)[1].run("plan", source=second)["faults"])
     rig.checks.check("no restore relies on segments that it cannot pin", "--read-only" in text, text)
     pin.touch()
     backups.wait(lambda found: not found["problem"], "the problem ends with its cause")

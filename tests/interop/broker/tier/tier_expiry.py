@@ -285,7 +285,8 @@ def start_hours_ahead(rig):
     clock.put_off(20 * 3600)
     for when in "a start", "a second start":
         site.restart()
-        await_trust(site)
+        site.fill(place, 1)
+        site.await_remote(place)
         await_retention(site, KEPT)
         rig.checks.equal(f"nothing expires after {when}", site.offset(place, EARLIEST), 0)
     site.configure("events", {"retention.ms": "1000"})
