@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 ---
 # The operator stores its key here at its first start. Ensembles authenticate it by that key, so the Secret outlives the release.
 apiVersion: v1
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -686,7 +686,7 @@ spec:
                     maxItems: 64
                     type: array
                   volumes:
-                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1893,7 +1893,7 @@ spec:
                           pattern: "^https?://[^ $]+$"
                           type: string
                         trustedCertificate:
-                          description: "For type oauth, the CA certificates with which brokers verify jwksEndpointUri. The container image has no CA certificates of its own."
+                          description: "For type oauth, the CA certificates with which brokers verify jwksEndpointUri. If unset, they trust the public CAs of the image."
                           properties:
                             certificate:
                               description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -2266,6 +2266,36 @@ spec:
                   allowAnonymous:
                     description: "Whether everyone who reaches the registry may read and change all schemas, although the cluster has authentication or authorization. Defaults to false."
                     type: boolean
+                  alternativeNames:
+                    description: "Additional DNS names and IP addresses for the cluster CA's certificate."
+                    items:
+                      maxLength: 253
+                      pattern: "^(\\*\\.)?[A-Za-z0-9._:-]+$"
+                      type: string
+                    maxItems: 64
+                    type: array
+                  certificate:
+                    description: "Your own server certificate, for the host names in it. The names of the Service and alternativeNames keep the certificate of the cluster CA."
+                    properties:
+                      certificate:
+                        description: "The key in the Secret that contains the certificate chain in PEM format. Defaults to tls.crt."
+                        maxLength: 253
+                        type: string
+                      key:
+                        description: "The key in the Secret that contains the private key in PEM format. Defaults to tls.key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  clientCertificates:
+                    description: "Whether certificates of the clients CA are accepted too. Defaults to false."
+                    type: boolean
                   compatibility:
                     description: "The compatibility level where the registry has none stored. Defaults to BACKWARD."
                     enum:
@@ -2283,7 +2313,7 @@ spec:
                     description: "Whether the registry runs. Its schemas stay in the topic _schemas either way. Defaults to true."
                     type: boolean
                   listener:
-                    description: "The listener at which the passwords of callers are checked. Defaults to the first internal listener with SCRAM or PLAIN."
+                    description: "The listener whose passwords, tokens or certificates callers use. Defaults to the first internal one with passwords, or else with any authentication."
                     maxLength: 63
                     type: string
                   networkPolicyPeers:
@@ -2431,7 +2461,7 @@ spec:
                         maxItems: 64
                         type: array
                       volumes:
-                        description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                        description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -2452,12 +2482,63 @@ spec:
                     description: "The CPU and memory requests and limits of each pod. Defaults to requests of 10m and 64Mi, a memory limit of 512Mi, and a CPU limit of 500m if the brokers have a CPU limit."
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  route:
+                    description: "A route with TLS passthrough from outside Kubernetes to the registry."
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: "Additional annotations."
+                        maxProperties: 256
+                        type: object
+                      host:
+                        description: "The host name that clients call."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      ingressClassName:
+                        description: "The IngressClass, for type ingress."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: "Additional labels. The operator's own labels take precedence."
+                        maxProperties: 256
+                        type: object
+                      parentRefs:
+                        description: "The Gateways that the TLSRoute attaches to. Required for type tlsroute."
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                      type:
+                        description: "ingress, tlsroute or route, as for a listener."
+                        enum:
+                        - ingress
+                        - tlsroute
+                        - route
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - host
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "route must not set labels or annotations under millrace.dev/, which the operator manages"
+                      rule: "(!has(self.labels) || !self.labels.exists(k, k.startsWith('millrace.dev/'))) && (!has(self.annotations) || !self.annotations.exists(k, k.startsWith('millrace.dev/')))"
                 type: object
                 x-kubernetes-validations:
                 - message: "listener and allowAnonymous exclude each other"
                   rule: "!has(self.listener) || !has(self.allowAnonymous) || !self.allowAnonymous"
                 - message: "plaintext needs allowAnonymous: passwords are taken only over TLS"
                   rule: "!has(self.plaintext) || !self.plaintext || (has(self.allowAnonymous) && self.allowAnonymous)"
+                - message: "a route has parentRefs exactly with type tlsroute, and a class only with ingress"
+                  rule: "!has(self.route) || ((self.route.type == 'tlsroute') == has(self.route.parentRefs) && (self.route.type == 'ingress' || !has(self.route.ingressClassName)))"
               restoreFrom:
                 description: "The backup in spec.bucket from which a new cluster starts. It can be removed afterwards. With other data, the cluster reports Stalled."
                 properties:
@@ -2682,6 +2763,8 @@ spec:
               rule: "!has(self.features) || self.features != 'None' || !has(self.backup)"
             - message: "remove backup, and wait for the rollout before you set features to None"
               rule: "!has(self.features) || self.features != 'None' || !has(oldSelf.backup)"
+            - message: "this change would lock the present clients out of the schema registry; set registry.listener to require logins, or registry.allowAnonymous (and plaintext, to keep HTTP)"
+              rule: "!has(oldSelf.registry) || !oldSelf.registry.enabled || !has(self.registry) || !self.registry.enabled || has(self.registry.listener) || (has(self.registry.allowAnonymous) && self.registry.allowAnonymous) || has(oldSelf.authorization) || (has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.authentication))) || (has(self.listeners) && self.listeners.all(l, has(l.authentication))) || (!has(self.authorization) && (!has(self.listeners) || (!self.listeners.exists(l, has(l.authentication)) && (self.listeners.all(l, has(l.tls) && l.tls) || !self.listeners.exists(l, has(l.tls) && l.tls) || (has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.tls) && l.tls))))))"
           status:
             default:
               observedGeneration: -1
@@ -3036,6 +3119,10 @@ spec:
               registry:
                 description: "The state of the schema registry."
                 properties:
+                  listener:
+                    description: "The listener whose logins callers use."
+                    maxLength: 253
+                    type: string
                   replicasSummary:
                     description: "The number of ready pods and the desired number of pods, such as 1/2."
                     maxLength: 253
@@ -3562,7 +3649,7 @@ spec:
                     maxItems: 64
                     type: array
                   volumes:
-                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -4641,6 +4728,23 @@ spec:
               acls:
                 description: "Whether the source's ACLs are copied. Defaults to false."
                 type: boolean
+              attach:
+                description: "Existing topics that become mirrors. Each entry applies once."
+                items:
+                  properties:
+                    setAsideTail:
+                      description: "As spec.setAsideTail."
+                      type: boolean
+                    topics:
+                      description: "The topics, in the form of spec.topics."
+                      maxLength: 4096
+                      pattern: "^.+$"
+                      type: string
+                  required:
+                  - topics
+                  type: object
+                maxItems: 64
+                type: array
               clusterRef:
                 description: "The KafkaCluster that holds the copy. Cannot be changed."
                 properties:
@@ -4688,6 +4792,10 @@ spec:
                 - Retain
                 maxLength: 16
                 type: string
+              excludeTopics:
+                description: "The topics to leave out, in the same form. A mirror among them fails over."
+                maxLength: 4096
+                type: string
               followLogStart:
                 default: true
                 description: "Whether records that are deleted from the start of a source partition are deleted in the copy too. Defaults to true."
@@ -4695,6 +4803,14 @@ spec:
               groups:
                 description: "The groups whose offsets are copied, in the same form. If unset, no offsets are copied."
                 maxLength: 4096
+                type: string
+              onSourceDeletion:
+                description: "What follows when the source deletes a topic. Stop (the default) keeps the copy and reports it. Detach makes the copy an ordinary topic. Delete deletes the copy and mirrors a new topic of that name. _schemas always stops."
+                enum:
+                - Stop
+                - Detach
+                - Delete
+                maxLength: 253
                 type: string
               quietMillis:
                 description: "For how many milliseconds the source's offsets must stand still before a promotion completes. If unset, the brokers use 3000."
@@ -4717,7 +4833,17 @@ spec:
                 minimum: 1
                 type: integer
               reverse:
-                description: "Whether topics that the source once promoted from this cluster become its mirrors. Records that the source never received are set aside. Defaults to false."
+                description: "Whether topics that exist on both sides become mirrors here when the link first selects them. Defaults to false."
+                type: boolean
+              schemas:
+                default: true
+                description: "Whether _schemas is copied even if topics does not match it. Defaults to true."
+                type: boolean
+              setAsideTail:
+                description: "Whether reverse may set aside the records that the source lacks. Defaults to false, which refuses the link and reports their number."
+                type: boolean
+              skipLost:
+                description: "Whether a partition restarts at the source's log start if the source has deleted records that were not copied. Defaults to false, which stops it."
                 type: boolean
               source:
                 description: "The cluster that is copied. The brokers connect to it as an ordinary client."
@@ -4730,12 +4856,16 @@ spec:
                         description: "The key in the Secret that contains the password or the client secret. Defaults to password."
                         maxLength: 253
                         type: string
+                      region:
+                        description: "For aws-msk-iam, if the hosts do not name it."
+                        maxLength: 253
+                        type: string
                       scope:
                         description: "For type oauth, the scope that the brokers request."
                         maxLength: 253
                         type: string
                       secretName:
-                        description: "The name of a Secret in the same namespace with the password, or with the client secret for type oauth."
+                        description: "The name of a Secret in the same namespace with the password, or with the client secret for type oauth. For aws-msk-iam it has AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN; if unset, the brokers' own identity signs, for the hosts in their millrace.link.iam.hosts."
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
@@ -4745,7 +4875,7 @@ spec:
                         pattern: "^https?://[^ $]+$"
                         type: string
                       trustedCertificate:
-                        description: "For type oauth, the CA certificates with which brokers verify tokenEndpointUri. The container image has no CA certificates of its own."
+                        description: "For type oauth, the CA certificates with which brokers verify tokenEndpointUri. If unset, they trust the public CAs."
                         properties:
                           certificate:
                             description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -4760,12 +4890,13 @@ spec:
                         - secretName
                         type: object
                       type:
-                        description: "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers obtain with client credentials."
+                        description: "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers obtain with client credentials. aws-msk-iam uses AWS_MSK_IAM."
                         enum:
                         - scram-sha-512
                         - scram-sha-256
                         - plain
                         - oauth
+                        - aws-msk-iam
                         maxLength: 16
                         type: string
                       username:
@@ -4774,14 +4905,14 @@ spec:
                         type: string
                     required:
                     - type
-                    - username
-                    - secretName
                     type: object
                     x-kubernetes-validations:
                     - message: "tokenEndpointUri is needed for type oauth, and only for it"
                       rule: "(self.type == 'oauth') == has(self.tokenEndpointUri)"
                     - message: "scope and trustedCertificate need type oauth"
                       rule: "self.type == 'oauth' || !(has(self.scope) || has(self.trustedCertificate))"
+                    - message: "type aws-msk-iam takes no username; the others need username and secretName, and take no region"
+                      rule: "self.type == 'aws-msk-iam' ? !has(self.username) : has(self.username) && has(self.secretName) && !has(self.region)"
                   bootstrapServers:
                     description: "The address of the source, as host:port[,host:port]. It may change only to another address of the same cluster."
                     maxLength: 1024
@@ -4810,7 +4941,7 @@ spec:
                         - secretName
                         type: object
                       trustedCertificate:
-                        description: "The CA certificates with which the source's brokers are verified. The container image has no CA certificates of its own."
+                        description: "The CA certificates with which the source's brokers are verified. If unset, the public CAs of the image are trusted."
                         properties:
                           certificate:
                             description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -4828,15 +4959,13 @@ spec:
                         default: true
                         description: "Whether the certificate of a source broker must name its host. Defaults to true."
                         type: boolean
-                    required:
-                    - trustedCertificate
                     type: object
                 required:
                 - bootstrapServers
                 type: object
               state:
                 default: Mirroring
-                description: "The desired state. Mirroring (the default) copies. Paused stops copying. Promoted makes the topics writable once nothing is missing. FailedOver makes them writable at once, without the source and without what was not copied. The last two end the link, which cannot be undone."
+                description: "The desired state. Mirroring (the default) copies. Paused stops copying. Promoted makes the topics writable once nothing is missing. FailedOver makes them writable at once, without the source and without what was not copied. The last two end the link, and only attach opens it again."
                 enum:
                 - Mirroring
                 - Paused
@@ -4857,6 +4986,8 @@ spec:
             x-kubernetes-validations:
             - message: "clusterRef cannot change"
               rule: "self.clusterRef.name == oldSelf.clusterRef.name"
+            - message: "setAsideTail needs reverse"
+              rule: "!has(self.setAsideTail) || !self.setAsideTail || (has(self.reverse) && self.reverse)"
           status:
             default:
               observedGeneration: -1
@@ -4867,6 +4998,13 @@ spec:
                 format: int64
                 minimum: 0
                 type: integer
+              attached:
+                description: "The patterns in spec.attach that are done, or may have been."
+                items:
+                  maxLength: 4096
+                  type: string
+                maxItems: 64
+                type: array
               bytesPerSecond:
                 description: "The present rate of copying."
                 format: int64
@@ -5575,7 +5713,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers, kafkaschemas, clusterlinks]
@@ -5648,7 +5786,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
@@ -5674,7 +5812,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
 - apiGroups: [""]
   resources: [nodes]
@@ -5693,7 +5831,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5710,7 +5848,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5726,7 +5864,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5745,7 +5883,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5764,7 +5902,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5785,7 +5923,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -5812,7 +5950,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5833,7 +5971,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   selector:
     app.kubernetes.io/name: millrace-operator
@@ -5853,7 +5991,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   replicas: 1
   selector:
@@ -5867,7 +6005,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
-        app.kubernetes.io/version: 0.5.0
+        app.kubernetes.io/version: 0.6.0
     spec:
       serviceAccountName: millrace
       securityContext:
@@ -5879,7 +6017,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: operator
-        image: ghcr.io/millrace/millrace:0.5.0
+        image: ghcr.io/millrace/millrace:0.6.0
         imagePullPolicy: IfNotPresent
         command: [millrace-operator]
         resources:
@@ -5899,7 +6037,7 @@ spec:
         - --lease=millrace-operator
         env:
         - name: MILLRACE_IMAGE
-          value: ghcr.io/millrace/millrace:0.5.0
+          value: ghcr.io/millrace/millrace:0.6.0
         - name: POD_NAME
           valueFrom:
             fieldRef:

@@ -653,7 +653,7 @@ spec:
                     maxItems: 64
                     type: array
                   volumes:
-                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1860,7 +1860,7 @@ spec:
                           pattern: "^https?://[^ $]+$"
                           type: string
                         trustedCertificate:
-                          description: "For type oauth, the CA certificates with which brokers verify jwksEndpointUri. The container image has no CA certificates of its own."
+                          description: "For type oauth, the CA certificates with which brokers verify jwksEndpointUri. If unset, they trust the public CAs of the image."
                           properties:
                             certificate:
                               description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -2233,6 +2233,36 @@ spec:
                   allowAnonymous:
                     description: "Whether everyone who reaches the registry may read and change all schemas, although the cluster has authentication or authorization. Defaults to false."
                     type: boolean
+                  alternativeNames:
+                    description: "Additional DNS names and IP addresses for the cluster CA's certificate."
+                    items:
+                      maxLength: 253
+                      pattern: "^(\\*\\.)?[A-Za-z0-9._:-]+$"
+                      type: string
+                    maxItems: 64
+                    type: array
+                  certificate:
+                    description: "Your own server certificate, for the host names in it. The names of the Service and alternativeNames keep the certificate of the cluster CA."
+                    properties:
+                      certificate:
+                        description: "The key in the Secret that contains the certificate chain in PEM format. Defaults to tls.crt."
+                        maxLength: 253
+                        type: string
+                      key:
+                        description: "The key in the Secret that contains the private key in PEM format. Defaults to tls.key."
+                        maxLength: 253
+                        type: string
+                      secretName:
+                        description: "The name of a Secret in the same namespace."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                    required:
+                    - secretName
+                    type: object
+                  clientCertificates:
+                    description: "Whether certificates of the clients CA are accepted too. Defaults to false."
+                    type: boolean
                   compatibility:
                     description: "The compatibility level where the registry has none stored. Defaults to BACKWARD."
                     enum:
@@ -2250,7 +2280,7 @@ spec:
                     description: "Whether the registry runs. Its schemas stay in the topic _schemas either way. Defaults to true."
                     type: boolean
                   listener:
-                    description: "The listener at which the passwords of callers are checked. Defaults to the first internal listener with SCRAM or PLAIN."
+                    description: "The listener whose passwords, tokens or certificates callers use. Defaults to the first internal one with passwords, or else with any authentication."
                     maxLength: 63
                     type: string
                   networkPolicyPeers:
@@ -2398,7 +2428,7 @@ spec:
                         maxItems: 64
                         type: array
                       volumes:
-                        description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                        description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -2419,12 +2449,63 @@ spec:
                     description: "The CPU and memory requests and limits of each pod. Defaults to requests of 10m and 64Mi, a memory limit of 512Mi, and a CPU limit of 500m if the brokers have a CPU limit."
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  route:
+                    description: "A route with TLS passthrough from outside Kubernetes to the registry."
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: "Additional annotations."
+                        maxProperties: 256
+                        type: object
+                      host:
+                        description: "The host name that clients call."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      ingressClassName:
+                        description: "The IngressClass, for type ingress."
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
+                        type: string
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: "Additional labels. The operator's own labels take precedence."
+                        maxProperties: 256
+                        type: object
+                      parentRefs:
+                        description: "The Gateways that the TLSRoute attaches to. Required for type tlsroute."
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                      type:
+                        description: "ingress, tlsroute or route, as for a listener."
+                        enum:
+                        - ingress
+                        - tlsroute
+                        - route
+                        maxLength: 253
+                        type: string
+                    required:
+                    - type
+                    - host
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "route must not set labels or annotations under millrace.dev/, which the operator manages"
+                      rule: "(!has(self.labels) || !self.labels.exists(k, k.startsWith('millrace.dev/'))) && (!has(self.annotations) || !self.annotations.exists(k, k.startsWith('millrace.dev/')))"
                 type: object
                 x-kubernetes-validations:
                 - message: "listener and allowAnonymous exclude each other"
                   rule: "!has(self.listener) || !has(self.allowAnonymous) || !self.allowAnonymous"
                 - message: "plaintext needs allowAnonymous: passwords are taken only over TLS"
                   rule: "!has(self.plaintext) || !self.plaintext || (has(self.allowAnonymous) && self.allowAnonymous)"
+                - message: "a route has parentRefs exactly with type tlsroute, and a class only with ingress"
+                  rule: "!has(self.route) || ((self.route.type == 'tlsroute') == has(self.route.parentRefs) && (self.route.type == 'ingress' || !has(self.route.ingressClassName)))"
               restoreFrom:
                 description: "The backup in spec.bucket from which a new cluster starts. It can be removed afterwards. With other data, the cluster reports Stalled."
                 properties:
@@ -2649,6 +2730,8 @@ spec:
               rule: "!has(self.features) || self.features != 'None' || !has(self.backup)"
             - message: "remove backup, and wait for the rollout before you set features to None"
               rule: "!has(self.features) || self.features != 'None' || !has(oldSelf.backup)"
+            - message: "this change would lock the present clients out of the schema registry; set registry.listener to require logins, or registry.allowAnonymous (and plaintext, to keep HTTP)"
+              rule: "!has(oldSelf.registry) || !oldSelf.registry.enabled || !has(self.registry) || !self.registry.enabled || has(self.registry.listener) || (has(self.registry.allowAnonymous) && self.registry.allowAnonymous) || has(oldSelf.authorization) || (has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.authentication))) || (has(self.listeners) && self.listeners.all(l, has(l.authentication))) || (!has(self.authorization) && (!has(self.listeners) || (!self.listeners.exists(l, has(l.authentication)) && (self.listeners.all(l, has(l.tls) && l.tls) || !self.listeners.exists(l, has(l.tls) && l.tls) || (has(oldSelf.listeners) && oldSelf.listeners.exists(l, has(l.tls) && l.tls))))))"
           status:
             default:
               observedGeneration: -1
@@ -3003,6 +3086,10 @@ spec:
               registry:
                 description: "The state of the schema registry."
                 properties:
+                  listener:
+                    description: "The listener whose logins callers use."
+                    maxLength: 253
+                    type: string
                   replicasSummary:
                     description: "The number of ready pods and the desired number of pods, such as 1/2."
                     maxLength: 253
@@ -3529,7 +3616,7 @@ spec:
                     maxItems: 64
                     type: array
                   volumes:
-                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi and image."
+                    description: "Additional volumes, of the types secret, configMap, emptyDir, persistentVolumeClaim, csi, image and downwardAPI."
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -4608,6 +4695,23 @@ spec:
               acls:
                 description: "Whether the source's ACLs are copied. Defaults to false."
                 type: boolean
+              attach:
+                description: "Existing topics that become mirrors. Each entry applies once."
+                items:
+                  properties:
+                    setAsideTail:
+                      description: "As spec.setAsideTail."
+                      type: boolean
+                    topics:
+                      description: "The topics, in the form of spec.topics."
+                      maxLength: 4096
+                      pattern: "^.+$"
+                      type: string
+                  required:
+                  - topics
+                  type: object
+                maxItems: 64
+                type: array
               clusterRef:
                 description: "The KafkaCluster that holds the copy. Cannot be changed."
                 properties:
@@ -4655,6 +4759,10 @@ spec:
                 - Retain
                 maxLength: 16
                 type: string
+              excludeTopics:
+                description: "The topics to leave out, in the same form. A mirror among them fails over."
+                maxLength: 4096
+                type: string
               followLogStart:
                 default: true
                 description: "Whether records that are deleted from the start of a source partition are deleted in the copy too. Defaults to true."
@@ -4662,6 +4770,14 @@ spec:
               groups:
                 description: "The groups whose offsets are copied, in the same form. If unset, no offsets are copied."
                 maxLength: 4096
+                type: string
+              onSourceDeletion:
+                description: "What follows when the source deletes a topic. Stop (the default) keeps the copy and reports it. Detach makes the copy an ordinary topic. Delete deletes the copy and mirrors a new topic of that name. _schemas always stops."
+                enum:
+                - Stop
+                - Detach
+                - Delete
+                maxLength: 253
                 type: string
               quietMillis:
                 description: "For how many milliseconds the source's offsets must stand still before a promotion completes. If unset, the brokers use 3000."
@@ -4684,7 +4800,17 @@ spec:
                 minimum: 1
                 type: integer
               reverse:
-                description: "Whether topics that the source once promoted from this cluster become its mirrors. Records that the source never received are set aside. Defaults to false."
+                description: "Whether topics that exist on both sides become mirrors here when the link first selects them. Defaults to false."
+                type: boolean
+              schemas:
+                default: true
+                description: "Whether _schemas is copied even if topics does not match it. Defaults to true."
+                type: boolean
+              setAsideTail:
+                description: "Whether reverse may set aside the records that the source lacks. Defaults to false, which refuses the link and reports their number."
+                type: boolean
+              skipLost:
+                description: "Whether a partition restarts at the source's log start if the source has deleted records that were not copied. Defaults to false, which stops it."
                 type: boolean
               source:
                 description: "The cluster that is copied. The brokers connect to it as an ordinary client."
@@ -4697,12 +4823,16 @@ spec:
                         description: "The key in the Secret that contains the password or the client secret. Defaults to password."
                         maxLength: 253
                         type: string
+                      region:
+                        description: "For aws-msk-iam, if the hosts do not name it."
+                        maxLength: 253
+                        type: string
                       scope:
                         description: "For type oauth, the scope that the brokers request."
                         maxLength: 253
                         type: string
                       secretName:
-                        description: "The name of a Secret in the same namespace with the password, or with the client secret for type oauth."
+                        description: "The name of a Secret in the same namespace with the password, or with the client secret for type oauth. For aws-msk-iam it has AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN; if unset, the brokers' own identity signs, for the hosts in their millrace.link.iam.hosts."
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"
                         type: string
@@ -4712,7 +4842,7 @@ spec:
                         pattern: "^https?://[^ $]+$"
                         type: string
                       trustedCertificate:
-                        description: "For type oauth, the CA certificates with which brokers verify tokenEndpointUri. The container image has no CA certificates of its own."
+                        description: "For type oauth, the CA certificates with which brokers verify tokenEndpointUri. If unset, they trust the public CAs."
                         properties:
                           certificate:
                             description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -4727,12 +4857,13 @@ spec:
                         - secretName
                         type: object
                       type:
-                        description: "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers obtain with client credentials."
+                        description: "The authentication type. scram-sha-512, scram-sha-256 and plain use the SASL mechanism of that name. oauth uses OAUTHBEARER with a token that the brokers obtain with client credentials. aws-msk-iam uses AWS_MSK_IAM."
                         enum:
                         - scram-sha-512
                         - scram-sha-256
                         - plain
                         - oauth
+                        - aws-msk-iam
                         maxLength: 16
                         type: string
                       username:
@@ -4741,14 +4872,14 @@ spec:
                         type: string
                     required:
                     - type
-                    - username
-                    - secretName
                     type: object
                     x-kubernetes-validations:
                     - message: "tokenEndpointUri is needed for type oauth, and only for it"
                       rule: "(self.type == 'oauth') == has(self.tokenEndpointUri)"
                     - message: "scope and trustedCertificate need type oauth"
                       rule: "self.type == 'oauth' || !(has(self.scope) || has(self.trustedCertificate))"
+                    - message: "type aws-msk-iam takes no username; the others need username and secretName, and take no region"
+                      rule: "self.type == 'aws-msk-iam' ? !has(self.username) : has(self.username) && has(self.secretName) && !has(self.region)"
                   bootstrapServers:
                     description: "The address of the source, as host:port[,host:port]. It may change only to another address of the same cluster."
                     maxLength: 1024
@@ -4777,7 +4908,7 @@ spec:
                         - secretName
                         type: object
                       trustedCertificate:
-                        description: "The CA certificates with which the source's brokers are verified. The container image has no CA certificates of its own."
+                        description: "The CA certificates with which the source's brokers are verified. If unset, the public CAs of the image are trusted."
                         properties:
                           certificate:
                             description: "The key in the Secret that contains the CA certificates in PEM format. Defaults to ca.crt."
@@ -4795,15 +4926,13 @@ spec:
                         default: true
                         description: "Whether the certificate of a source broker must name its host. Defaults to true."
                         type: boolean
-                    required:
-                    - trustedCertificate
                     type: object
                 required:
                 - bootstrapServers
                 type: object
               state:
                 default: Mirroring
-                description: "The desired state. Mirroring (the default) copies. Paused stops copying. Promoted makes the topics writable once nothing is missing. FailedOver makes them writable at once, without the source and without what was not copied. The last two end the link, which cannot be undone."
+                description: "The desired state. Mirroring (the default) copies. Paused stops copying. Promoted makes the topics writable once nothing is missing. FailedOver makes them writable at once, without the source and without what was not copied. The last two end the link, and only attach opens it again."
                 enum:
                 - Mirroring
                 - Paused
@@ -4824,6 +4953,8 @@ spec:
             x-kubernetes-validations:
             - message: "clusterRef cannot change"
               rule: "self.clusterRef.name == oldSelf.clusterRef.name"
+            - message: "setAsideTail needs reverse"
+              rule: "!has(self.setAsideTail) || !self.setAsideTail || (has(self.reverse) && self.reverse)"
           status:
             default:
               observedGeneration: -1
@@ -4834,6 +4965,13 @@ spec:
                 format: int64
                 minimum: 0
                 type: integer
+              attached:
+                description: "The patterns in spec.attach that are done, or may have been."
+                items:
+                  maxLength: 4096
+                  type: string
+                maxItems: 64
+                type: array
               bytesPerSecond:
                 description: "The present rate of copying."
                 format: int64
