@@ -18,6 +18,7 @@ struct SimDisk::Inode {
     std::set<std::uint64_t> unreadable;   // sectors, until they are written or cut off
     bool has_unreported_failure = false;  // by a sync of the volume
     bool is_copy = false;                 // see runtime::FileOrigins
+    bool has_altered_epoch = false;       // a scenario has damaged what no checksum covers
     // Of a folder.
     std::map<std::string, InodePtr> entries;
     std::map<std::string, InodePtr> durable_entries;

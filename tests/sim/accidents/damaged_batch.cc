@@ -28,6 +28,7 @@ std::optional<std::string> damage_a_batch(std::span<const StoredSegment> segment
     const auto from = static_cast<std::size_t>(batch.bytes().data() - segment->file->bytes.data());
     const std::size_t size = batch.size();
     const bool hits_epoch = random.chance(0.3);
+    segment->file->has_altered_epoch |= hits_epoch;
     for (Bytes* image : {&segment->file->bytes, &segment->file->durable}) {
         if (from + size > image->size()) {
             continue;

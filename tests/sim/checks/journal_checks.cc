@@ -61,6 +61,11 @@ void JournalChecks::before_start(const std::string& broker,
         accidents != nullptr && accidents->has_harmed(broker)) {
         return;  // the journal may have records of files that are gone
     }
+    // A batch with another leader epoch cannot be told from one of another replica.
+    const auto is_altered = [&](const JournaledRecords& records) {
+        const SimDisk::InodePtr segment = disk.find(records.segment);
+        return segment != nullptr && segment->has_altered_epoch;
+    };
     SimFileSystem files(disk);
     for (const std::string_view entry : log_directories) {
         const std::string directory(entry);
@@ -70,8 +75,11 @@ void JournalChecks::before_start(const std::string& broker,
         }
         const auto replay =
             broker::log::replay_journal(files, directory, broker::log::ReplayMode::dry_run);
-        if (replay && !replay->faults.empty()) {
-            x_world.violation(fmt::format("{}: {}", broker, replay->faults.front()));
+        for (const std::string& fault : replay ? replay->faults : std::vector<std::string>()) {
+            if (!fault.contains("has other records") ||
+                std::ranges::none_of(journaled_records(disk), is_altered)) {
+                x_world.violation(fmt::format("{}: {}", broker, fault));
+            }
         }
     }
     (void)disk.take_wait_time();  // these reads are not the broker's
