@@ -1,6 +1,6 @@
 """Kafka's requests and responses as dictionaries, in every version, by the schemas of lib/kafka.
 
-Tagged fields are read only for DescribeBackup.
+Tagged fields are read only for DescribeBackup and DescribeLinks.
 """
 import dataclasses
 import io
@@ -97,7 +97,7 @@ class Codec:
     def __init__(self, api, version):
         self.version = version
         self.is_flexible = version >= api.flexible_from
-        self.reads_tags = api is APIS["DescribeBackup"]
+        self.reads_tags = api is APIS["DescribeBackup"] or api is APIS["DescribeLinks"]
 
     def carried(self, fields):
         return [field for field in fields if self.version in field.versions and not field.is_tagged]

@@ -173,7 +173,7 @@ OrderJob LinkSetup::run(const kafka::AlterLinkRequest& request, const events::As
                                                          : "created",
                                      fmt::format("it copies {} topics from the cluster {}",
                                                  topics.size(), trial->link.record.source_id()),
-                                     trial->note, by});
+                                     "", by});
     CO_TRY(attached);
     if (!trial->failures.empty()) {
         co_return refuse_link(fmt::format("{}; all else is done, so repeat the command later. {}",

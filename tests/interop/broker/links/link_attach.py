@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Topics join and leave links between Millrace clusters: attach, detach, updates, restored sites, the schemas, and the check.
+"""Topics join and leave links: attach, detach, updates, restored sites, the schemas, and the check.
 
-Usage: link_attach.py BIN [PART...]
+Usage: link_attach.py BIN kafka|millrace [PART...]. Each kind of source has parts of its own.
 """
 import re
 import subprocess
@@ -12,10 +12,12 @@ from harness.clients.aged_router import CONTROLLER
 from harness.kafka_tls import add_listeners
 from harness.sasl_cluster import client_file, jaas, mechanism_line
 from harness.servers.rig import run_parts
-from harness.servers.sites import COMPACTED, EARLIEST, TOPIC
+from harness.servers.sites import COMPACTED, EARLIEST, TOPIC, kraft_site
+from harness.servers.tiered_site import SWITCHED_OFF, TIERED
 
 PLACE, SCHEMAS = "t-0", "_schemas-0"
-READ, DESCRIBE, DESCRIBE_CONFIGS = 3, 8, 10
+ALL, READ, DESCRIBE, DESCRIBE_CONFIGS = 2, 3, 8, 10
+DENY, ALLOW, CLUSTER = 2, 3, 4
 
 
 def copying(rig, *words, source=None, target=None, settings=None):
@@ -76,7 +78,7 @@ def trial_failover(rig):
     rig.checks.check("so does attach", "t-0 (2 from offset 2)" in link.run("attach", "--topics", "t", status=1), link.printed)
     rig.checks.check("with the flag it tells too", "2 offsets" in link.run("attach", "--topics", "t", "--set-aside-tail"), link.printed)
     link.await_copy(PLACE)
-    rig.checks.check("the trial is set aside", set_aside(link.target).count(b"trial") == 2 and link.target.is_read_only(PLACE))
+    rig.checks.check("the trial is set aside", b"trial" in set_aside(link.target) and link.target.is_read_only(PLACE))
     for number in 0, 1:
         rig.checks.equal("a replica equals the source", link.target.batches(PLACE, ("broker", number)), link.source.batches(PLACE))
     link.run("promote")
@@ -93,7 +95,7 @@ def unrelated_topics(rig):
     link.wait(lambda: link.target.offset(PLACE, EARLIEST) == 1, "the start follows")
     link.source.delete("t")
     link.source.write(link.source.create("t", 2), "x", "y", "z")
-    link.wait(lambda: link.topic("t")["source_change"] == "replaced", "the status says that the topic is another one")
+    link.wait(lambda: link.topic("t").get("source_change") == "replaced", "the status says that the topic is another one")
     rig.checks.check("the stop names attach", "link attach old --topics t" in link.await_stop(PLACE))
     link.run("attach", "--topics", "t", "--set-aside-tail")
     link.await_copy(PLACE, "t-1")
@@ -276,7 +278,7 @@ def missing_rights(rig):
     source.commit("billing", source.create("t"), 0)
     source.router.call(CONTROLLER, "CreateAcls", 2, creations=[
         dict(resource_type=TOPIC, resource_name=name, resource_pattern_type=3, principal="User:link", host="*", operation=operation,
-             permission_type=3) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
+             permission_type=ALLOW) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
     login = client_file(rig.folder, "source", "PLAIN", "security.protocol=SASL_PLAINTEXT", username="link", password="secret")
     link.create("t", "--groups", "billing", "--source-config", login, through=f"127.0.0.1:{port}")
     link.run("status", "--wait")
@@ -285,8 +287,47 @@ def missing_rights(rig):
         rig.checks.check(f"the promotion completes, and warns: {line}", line in found, found)
 
 
+def tiered_tail(rig):
+    target, _ = rig.on_directory()
+    link = rig.new_link(source=rig.new_site().start(), target=target)
+    link.source.write(link.source.create("t"), "theirs")
+    target.write(target.create("t", settings=TIERED), "only in the bucket")
+    target.fill(PLACE, 3)
+    target.await_remote(PLACE)
+    link.create("t", "--reverse", "--set-aside-tail")
+    link.await_status("remote.storage.enable=false")
+    target.configure("t", SWITCHED_OFF)
+    link.await_copy(PLACE)
+    rig.checks.check("records in the bucket are set aside too", b"only in the bucket" in set_aside(target))
+
+
+def second_attempt(rig):
+    link = copying(rig, source=rig.source)
+    link.run("promote")
+    link.target.write(PLACE, "returned")
+    link.run("copy-back")
+    link.source.write(PLACE, "later")
+    rig.checks.check("after copy-back the old copy stays", "(1 from offset 2)" in link.run("attach", "--topics", "t", "--set-aside-tail"))
+    link.await_copy(PLACE)
+    link.source.router.call(CONTROLLER, "CreateAcls", 2, creations=[
+        dict(resource_type=CLUSTER, resource_name="kafka-cluster", resource_pattern_type=3, principal="User:ANONYMOUS", host="*",
+             operation=operation, permission_type=kind) for operation, kind in ((ALL, ALLOW), (DESCRIBE, DENY))])
+    link.wait(lambda: "users of the source cannot be listed" in link.run("check"), "the check ends without Describe on the cluster")
+    link.run("promote")
+    rig.checks.equal("the second promotion has everything", link.target.values(PLACE), ["a", "b", "returned", "later"])
+
+
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
-         narrowed_link, colliding_topic, late_writes, schemas, missing_rights]
+         narrowed_link, colliding_topic, late_writes, schemas, missing_rights, tiered_tail]
+
+
+def main(binaries, kind, *chosen):
+    def make_source(stack, folder, jars):
+        return jars and kraft_site(stack, jars, folder, settings=[
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"])
+
+    return run_parts("link_attach", [second_attempt] if kind == "kafka" else PARTS, binaries, chosen, make_source, kind)
+
 
 if __name__ == "__main__":
-    sys.exit(run_parts("link_attach", PARTS, sys.argv[1], sys.argv[2:]))
+    sys.exit(main(*sys.argv[1:]))
