@@ -118,8 +118,8 @@ def ranges(rig):
 
 
 def kept_records(rig):
-    east, west = two_sites(rig)
-    east.configure("t", {"segment.ms": "6000"})
+    east, west = two_sites(rig, ["log.retention.ms=600000"])
+    east.configure("t", {"segment.ms": "6000", "retention.ms": "900000"})
     link = follow(rig, east, west, "--keep-log-start")
     before = west.settings("t")
     configs = [dict(name=name, value=value) for name, value in (west.settings("t", 1) | {"max.message.bytes": "7000"}).items()]
@@ -139,7 +139,7 @@ def kept_records(rig):
 
 def tiered_mirror(rig):
     east, (west, _) = rig.new_site().start(), rig.on_directory()
-    east.create("t")
+    east.create("t", settings={"retention.ms": "900000"})
     link = follow(rig, east, west)
     west.configure("t", {"remote.storage.enable": "true"})
     east.configure("t", {"cleanup.policy": "compact", "segment.ms": "5000"})

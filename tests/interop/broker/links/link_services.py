@@ -73,7 +73,7 @@ class Service(KafkaProxy):
 
     def authenticate(self, token):
         if token.startswith(b"n,,"):
-            return 0, b"r=" + token.partition(b",r=")[2] + b",s=c2FsdA==,i=1000000"
+            return 0, b"r=" + token.partition(b",r=")[2] + b",s=c2FsdA==,i=200000"
         if token.startswith(b"c="):
             return SASL_AUTHENTICATION_FAILED, b""
         payload = json.loads(token)
@@ -151,7 +151,7 @@ def brokers_keys(rig):
 
 
 def derived_keys(rig):
-    service, target = Service(rig), rig.new_site(settings=[SECRET, "password.encoder.iterations=1000000"]).start()
+    service, target = Service(rig), rig.new_site(settings=[SECRET, "password.encoder.iterations=200000"]).start()
     pid = target.brokers[0].process.pid
 
     def ticks():
@@ -161,7 +161,7 @@ def derived_keys(rig):
 
     before = ticks()
     login = ["sasl.mechanism=SCRAM-SHA-512", "sasl.jaas.config=" + jaas("SCRAM-SHA-512", username="a", password="b")]
-    service.check_refused(target, [*service.iam(), *login], service.address)
+    service.check_refused(target, [*service.iam(), *login], "cannot use the source")
     loop, whole = (after - first for after, first in zip(ticks(), before, strict=True))
     rig.checks.check("other threads derive the keys", loop < whole / 4, (loop, whole))
 
