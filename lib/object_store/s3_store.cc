@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/base/unicode.h"
 
@@ -225,10 +226,7 @@ void Bucket::remove_objects(const std::vector<std::string>& keys, Done<void> don
         } else {
             // The keys that have failed are tried singly, which repeats them or explains them.
             std::erase_if(*errors, [](const StoreError& one) { return one.code == "NoSuchKey"; });
-            std::vector<std::string> failed;
-            for (const StoreError& error : *errors) {
-                failed.push_back(error.key);
-            }
+            auto failed = to_vector<std::string>(*errors, &StoreError::key);
             const auto was_sent = [&keys](const std::string& key) {
                 return std::ranges::find(keys, key) != keys.end();
             };

@@ -273,7 +273,7 @@ Job<> CutTaker::take_cut() {
     }
     const HeldInstant instant = CO_TRY(co_await hold_cluster(x_context));
     x_key_problem = archive::key_disagreement(instant.keys);
-    // Brokers before format 12 name no keys, and neither does one that is alone.
+    // Brokers before format 12 name no keys, and neither does one that is down or alone.
     if (std::ranges::all_of(instant.keys, [this](const auto& broker) {
             return broker.first == x_context.services.broker_id || !broker.second.empty();
         })) {

@@ -24,11 +24,8 @@ Job<Bodies> ask_all(ControlContext& context, Bodies brokers, Work kind, kafka::H
             ids.insert(id == context.services.broker_id ? ids.end() : ids.begin(), id);
         }
     }
-    std::vector<Future<Bytes>> answers;
-    answers.reserve(ids.size());
-    for (const std::int32_t id : ids) {
-        answers.push_back(context.call(id, kind, body_of(order)));
-    }
+    const auto call = [&](std::int32_t id) { return context.call(id, kind, body_of(order)); };
+    auto answers = to_vector<Future<Bytes>>(ids, call);
     for (std::size_t i = 0; i < ids.size(); ++i) {
         brokers.at(ids[i]) = co_await answers[i];
     }
@@ -40,8 +37,9 @@ std::ptrdiff_t count_answered(const Bodies& bodies) {
                                  [](const auto& entry) { return entry.second.has_value(); });
 }
 
-// A partition that is being moved has the old and the new replicas.
-std::vector<archive::KnownTopic> known_topics(const api::Services& services) {
+// A partition that is being moved has the old and the new replicas. Their brokers join `keys`.
+std::vector<archive::KnownTopic> known_topics(const api::Services& services,
+                                              archive::Fingerprints& keys) {
     std::vector<archive::KnownTopic> topics;
     for (const auto& [name, cached] : services.metadata.topics()) {
         if (cached.id.is_zero() || cached.partitions.empty()) {
@@ -52,6 +50,9 @@ std::vector<archive::KnownTopic> known_topics(const api::Services& services) {
         topic.leaders.resize(count, -1);
         topic.leader_epochs.resize(count, -1);
         for (const auto& [index, state] : cached.partitions) {
+            for (const std::int32_t id : state.replicas) {
+                keys.try_emplace(id);
+            }
             topic.leaders.begin()[index] = state.leader;
             topic.leader_epochs.begin()[index] = state.leader_epoch;
             topic.replica_count = static_cast<std::int16_t>(
@@ -99,7 +100,7 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
     Bodies released;
     for (const int limit_ms : kHoldLimitsMs) {
         order = {context.broker.loop().random().between(1, INT64_MAX / 2), limit_ms};
-        instant.topics = known_topics(context.services);
+        instant.topics = known_topics(context.services, instant.keys);
         brokers = CO_TRY(co_await ask_all(context, brokers, Work::hold, order));
         instant.time_ms = context.broker.now_ms();
         released = CO_TRY(co_await ask_all(context, brokers, Work::release, order));
@@ -109,7 +110,8 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
         CO_TRY(co_await jobs::after(context.broker.loop(), kHoldRetry));
     }
     const Bodies reports = CO_TRY(co_await ask_all(context, released, Work::report, order));
-    instant.topics = merge_topics(std::move(instant.topics), known_topics(context.services));
+    instant.topics =
+        merge_topics(std::move(instant.topics), known_topics(context.services, instant.keys));
     for (const auto& [id, body] : reports) {
         auto report = body ? message_in<kafka::PositionReport>(*body) : fail(body.error());
         instant.reports.emplace(
