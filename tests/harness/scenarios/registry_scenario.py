@@ -66,14 +66,13 @@ class RegistryScenario:
         if login:
             headers["Authorization"] = login if login.startswith("Bearer ") else "Basic " + base64.b64encode(login.encode()).decode()
         with contextlib.closing(http.client.HTTPConnection(host, port)) as connection:
-            connection.sock = socket.create_connection((address, port), 40)
             trusted = self.secret("demo-cluster-ca-cert", "ca.crt") if is_registry else self.secret("web", "tls.crt")
             context = ssl.create_default_context(cadata=trusted)
             if key:
                 with tempfile.NamedTemporaryFile("w", encoding="ascii") as file:
                     print(self.secret(key, "user.key"), self.secret(key, "user.crt"), sep="\n", file=file, flush=True)
                     context.load_cert_chain(file.name)
-            connection.sock = context.wrap_socket(connection.sock, server_hostname=host)
+            connection.sock = context.wrap_socket(socket.create_connection((address, port), 40), server_hostname=host)
             connection.request("POST" if body else "GET", path, body and json.dumps(body), headers)
             answer = connection.getresponse()
             return answer.status, answer.read().decode()
