@@ -9,10 +9,10 @@
 #include "broker/api/call/handlers.h"
 #include "broker/drivers/group_service.h"
 #include "broker/link/copy/group_settings_copy.h"
-#include "broker/queue/state/state.h"
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/jobs/in_parallel.h"
+#include "lib/kafka/admin/share_state.h"
 #include "lib/kafka/group_state.h"
 #include "lib/kafka/link_positions.h"
 #include "lib/kafka/topic_name.h"
@@ -57,35 +57,6 @@ std::vector<std::string> unseen_groups(const LinkContext& link,
         }
     }
     return listed.empty() ? std::vector{pattern} : unseen;
-}
-
-// Kafka stores a start offset only with the next acknowledgement, so the records after it may be
-// finished too. With the stored leader epoch, the read fences no leader.
-Job<std::int64_t> first_unfinished(const LinkContext& link, share_state::Key key,
-                                   std::int32_t leader_epoch) {
-    const auto found = CO_TRY(co_await admin::ask(
-        link.source->cluster(), kafka::AnyBroker{},
-        kafka::FindCoordinatorRequest{.key_type = 2, .coordinator_keys = {key.to_string()}},
-        {.versions = {6, 6}, .retries_most = 1}));
-    CO_TRY(check_code(found.coordinators.empty() ? std::int16_t{-1}
-                                                 : found.coordinators[0].error_code));
-    const auto read = CO_TRY(
-        co_await admin::ask(link.source->cluster(), kafka::BrokerId(found.coordinators[0].node_id),
-                            kafka::ReadShareGroupStateRequest{
-                                key.group_id, {{key.topic_id, {{key.partition, leader_epoch}}}}},
-                            {.retries_most = 1}));
-    if (read.results.empty() || read.results[0].partitions.empty()) {
-        co_return fail(admin::missing_item());
-    }
-    const auto& state = read.results[0].partitions[0];
-    CO_TRY(check_code(state.error_code));
-    std::int64_t first = state.start_offset;
-    for (const share_state::StateBatch& batch : state.state_batches) {
-        if (share_state::is_finished(batch) && batch.first_offset <= first) {
-            first = std::max(first, std::min(batch.last_offset, INT64_MAX - 1) + 1);
-        }
-    }
-    co_return first;
 }
 
 Status about_group(const std::string& group_id, const Status& status) {
@@ -240,7 +211,9 @@ Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
             round.typed.push_back(group);
         }
         const kafka::GroupState state = kafka::group_state_of(group.group_state);
-        if (!group.group_state.empty() && state != kafka::GroupState::empty &&
+        const bool reads = group.protocol_type == "consumer" || group.protocol_type == "share" ||
+                           group.protocol_type == "streams";
+        if (reads && !group.group_state.empty() && state != kafka::GroupState::empty &&
             state != kafka::GroupState::dead) {
             round.found.active_groups.push_back(group.group_id);
         }
@@ -304,8 +277,9 @@ Job<admin::GroupOffsets> OffsetCopy::fetch_group(Round& round, kafka::BrokerId b
         // The end is older than the lag, which leaves out finished records.
         start->offset = is_idle && start->lag == 0 ? *end : start->offset;
         if (is_idle && std::max<std::int64_t>(start->lag, 0) < *end - start->offset) {
-            const auto first = co_await first_unfinished(
-                x_link, {id, round.topics.at(at.topic).source_id, at.partition.value()}, epoch);
+            const auto first = co_await admin::first_unfinished(x_link.source->cluster(), id,
+                                                                round.topics.at(at.topic).source_id,
+                                                                at.partition.value(), epoch);
             start->offset = std::max(start->offset, first.value_or(0));
             if (start->lag > 0 && start->lag < *end - start->offset) {
                 say_of_group(

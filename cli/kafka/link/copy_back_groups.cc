@@ -22,8 +22,15 @@ Result<admin::NewOffsets> stable_offsets(CopyPeer& cluster, const std::string& g
                      : cluster.ask(admin::fetch_offsets(group, true)));
     admin::NewOffsets offsets;
     for (const auto& [at, committed] : fetched) {
-        if (TRY(committed).offset >= 0 && ends.contains(at)) {
-            offsets[at] = *committed;
+        if (TRY(committed).offset < 0 || !ends.contains(at)) {
+            continue;
+        }
+        admin::GroupOffset& own = offsets[at] = *committed;
+        if (own.lag == 0) {
+            own.offset = ends.at(at);
+        } else if (is_queue && own.lag < ends.at(at) - own.offset) {
+            own.offset = TRY(with_context("reading its finished records needs ClusterAction",
+                                          cluster.first_unfinished(group, at, own.leader_epoch)));
         }
     }
     return offsets;

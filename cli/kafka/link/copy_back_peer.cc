@@ -4,6 +4,7 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "lib/jobs/signal.h"
+#include "lib/kafka/admin/share_state.h"
 
 namespace millrace::cli {
 namespace {
@@ -85,6 +86,15 @@ Job<std::int64_t> CopyPeer::high_watermark(const kafka::TopicPartition& at) {
 
 Job<std::int64_t> CopyPeer::stable_end(const kafka::TopicPartition& at) {
     co_return CO_TRY(co_await list_offset(at, kLatestTimestamp, true)).offset;
+}
+
+Result<std::int64_t> CopyPeer::first_unfinished(const std::string& group,
+                                                const kafka::TopicPartition& at,
+                                                std::int32_t leader_epoch) {
+    const auto topics = TRY(fetch_metadata(x_runner, x_cluster, {at.topic})).topics;
+    const kafka::Uuid id = topics.empty() ? kafka::Uuid() : topics.front().topic_id;
+    return wait_for(
+        admin::first_unfinished(x_cluster, group, id, at.partition.value(), leader_epoch));
 }
 
 Job<CopyPeer::EpochEnd> CopyPeer::epoch_end(const kafka::TopicPartition& at, std::int32_t epoch) {
