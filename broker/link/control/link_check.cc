@@ -122,8 +122,11 @@ Job<> check_grants(LinkContext& link, Findings& findings) {
     for (const auto& [kind, is_wanted, run] : kGrantCopies) {
         if (link.settings.*is_wanted && link.copies_grants()) {
             const Status copied = co_await run(link);
-            findings.push_back({copied ? "copied" : kind, false,
-                                copied ? fmt::format("the {}", kind) : copied.error().message});
+            findings.push_back(
+                {copied ? "copied" : kind, false,
+                 copied ? fmt::format("the {}",
+                                      is_wanted == &LinkSettings::copies_acls ? "ACLs" : kind)
+                        : copied.error().message});
         }
     }
     add_list(findings, "differences", "these stay as they are here", link.all_differences());
@@ -170,8 +173,8 @@ void check_partitions(const LinkContext& link, const std::vector<MirrorTopic>& t
         }
     }
     add_list(findings, "source",
-             "a promotion waits for these topics, which were written in the last minute; stop "
-             "their producers, or detach them",
+             "these topics were written in the last minute; if that goes on, stop their producers "
+             "or detach them",
              written);
     if (!stuck.empty()) {
         findings.push_back({"brokers", true, summary_of(stuck)});
@@ -185,7 +188,7 @@ void list_topics(const LinkContext& link, const std::vector<MirrorTopic>& topics
     add_list(findings, "copied", fmt::format("the records of {} topics", names.size()), names);
     std::vector<std::string> others = key_vector(link.metadata->topics);
     std::erase_if(others, [&](const std::string& name) {
-        return link.metadata->topics.at(name).is_internal ||
+        return link.metadata->topics.at(name).is_internal || name.starts_with("__millrace-") ||
                std::ranges::binary_search(names, name);
     });
     add_list(findings, "topics", "these topics of the source are not being copied", others);
