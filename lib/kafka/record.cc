@@ -129,7 +129,8 @@ void RecordBatchBuilder::add_at(const Record& record) {
         x_base_timestamp = x_options.delete_horizon.value_or(record.timestamp);
     }
     wire::Writer body;
-    body.int8(0);  // attributes
+    body.reserve(size_of(record.key) + size_of(record.value) + 32);  // and the numbers around them
+    body.int8(0);                                                    // attributes
     // Times of old messages may be anything: unsigned arithmetic wraps, as the reader's does.
     body.varlong(static_cast<std::int64_t>(static_cast<std::uint64_t>(record.timestamp) -
                                            static_cast<std::uint64_t>(x_base_timestamp)));

@@ -26,9 +26,9 @@ constexpr int kAttemptsMax = 10;  // in a row without progress
 constexpr Duration kAttemptPause = 1s;
 constexpr Duration kReportPause = 2s;
 constexpr std::size_t kPartitionsAtOnce = 256;
-constexpr std::size_t kStepsAtOnce = 64;            // of one partition
-constexpr std::size_t kFetchedBytesMax = 48 << 20;  // by all partitions together
-constexpr std::size_t kLargeBatchBytes = 512 << 10;
+constexpr std::size_t kStepsAtOnce = 64;             // of one partition
+constexpr std::size_t kFetchedBytesMax = 48 << 20;   // by all partitions together
+constexpr std::size_t kLargeBatchBytes = 112 << 10;  // larger ones outgrow the processor's cache
 
 const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std::string& name) {
     return find_by(metadata.topics, name, &TopicMetadata::name);

@@ -40,8 +40,7 @@ Result<FetchedLog> fetched_log_of(const Result<kafka::FetchResponse>& response) 
             std::string(kafka::message_of(code)));
     }
     const auto& partition = response->topics.front().partitions.front();
-    FetchedLog log{.batches =
-                       Bytes(partition.records.bytes.begin(), partition.records.bytes.end())};
+    FetchedLog log{.batches = partition.records.bytes};
     if (partition.aborted_transactions) {
         for (const auto& aborted : *partition.aborted_transactions) {
             log.aborted.push_back({aborted.producer_id, aborted.first_offset});
@@ -147,7 +146,8 @@ Job<SourceTail> CopyPeer::tail(const kafka::TopicPartition& at, const CutOver& c
         tail.epoch_end = found.end_offset;
     }
     if (tail.end > cut.offset && tail.end > CO_TRY(co_await log_start(at))) {
-        tail.last_batch = CO_TRY(co_await fetch(at, tail.end - 1, 1, false)).batches;
+        const FetchedLog last = CO_TRY(co_await fetch(at, tail.end - 1, 1, false));
+        tail.last_batch.assign(last.batches.begin(), last.batches.end());
     }
     co_return tail;
 }
@@ -157,9 +157,10 @@ Job<> CopyPeer::produce(const kafka::TopicPartition& at, const CopyStep& step) {
     auto& topic = request.topics.emplace_back();
     topic.name = at.topic;
     topic.partitions.push_back({.index = at.partition.value(), .records = {.bytes = step.batch}});
+    // Later versions have fields behind the records, for which the request is copied once more.
     const auto response = co_await admin::ask(
         x_cluster, kafka::LeaderOf{at}, std::move(request),
-        {.versions = {3, 11}, .error_of = kafka::partition_error, .retries_most = 0});
+        {.versions = {3, 8}, .error_of = kafka::partition_error, .retries_most = 0});
     if (!response) {
         co_return fail(as_write_error(response.error()));
     }

@@ -35,6 +35,7 @@ class CopyPeer {
     Job<std::int64_t> stable_end(const kafka::TopicPartition& at);
     Result<std::int64_t> first_unfinished(const std::string& group, const kafka::TopicPartition& at,
                                           std::int32_t leader_epoch);
+    // The batches are valid until the job waits again.
     // Errors: not_found if the offset is outside the log.
     Job<FetchedLog> fetch(const kafka::TopicPartition& at, std::int64_t offset, std::int32_t bytes,
                           bool is_committed);

@@ -60,7 +60,7 @@ struct FetchedLog {
         std::int64_t producer_id = 0;
         std::int64_t first_offset = 0;
     };
-    Bytes batches;
+    BytesView batches;
     std::vector<Aborted> aborted;
 };
 

@@ -251,7 +251,7 @@ def large_copy_back(sites):
             west.write(place, f"{number} " + "x" * 17_000)
     link.run("copy-back")
     checks.check("all records are back, also where batches must stay small", all(east.records(at) == west.records(at) for at in places))
-    checks.check("elsewhere they take few requests", len(east.batches("t-1")) < 10)
+    checks.check("elsewhere they take few requests", len(east.batches("t-1")) < 20)
 
 
 def main(binaries, *names):

@@ -46,9 +46,15 @@ Bytes marker_at(std::int64_t offset, std::int64_t producer, bool commits) {
         offset);
 }
 
-FetchedLog log_of(const std::vector<Bytes>& batches,
-                  std::vector<FetchedLog::Aborted> aborted = {}) {
-    FetchedLog log{.aborted = std::move(aborted)};
+struct StoredLog {
+    Bytes batches;
+    std::vector<FetchedLog::Aborted> aborted;
+
+    operator FetchedLog() const { return {batches, aborted}; }
+};
+
+StoredLog log_of(const std::vector<Bytes>& batches, std::vector<FetchedLog::Aborted> aborted = {}) {
+    StoredLog log{.aborted = std::move(aborted)};
     for (const Bytes& batch : batches) {
         log.batches.insert(log.batches.end(), batch.begin(), batch.end());
     }
@@ -90,7 +96,7 @@ std::string refusal_of(const SourceTail& tail) {
     return position ? "accepted" : position.error().message;
 }
 
-FetchedLog with_transactions() {
+StoredLog with_transactions() {
     return log_of(
         {batch_at({10}, {.control = true}), batch_at({11, 12}, in_transaction(1)),
          batch_at({13}, in_transaction(2)), batch_at({14}), marker_at(15, 1, false),
@@ -99,7 +105,7 @@ FetchedLog with_transactions() {
 }
 
 TEST_CASE("Copying back keeps committed records and fills all other offsets") {
-    const FetchedLog log = with_transactions();
+    const StoredLog log = with_transactions();
     REQUIRE(outline(steps_for(log, 10, 19)) ==
             "fill 10+3, put 13+2, fill 15+2, put 17+1, fill 18+1");
     REQUIRE(outline(steps_for(log, 12, 15)) == "fill 12+1, put 13+2");
@@ -115,9 +121,9 @@ TEST_CASE("Copying back splits a compacted batch at its gaps") {
 
 TEST_CASE("Copying back keeps the bytes of a large batch, and the codec of small ones") {
     const Bytes large = batch_at({10, 11}, in_transaction(1), std::string(5000, 'x'));
-    const FetchedLog log = log_of({large, batch_at({12}, {.codec = kafka::Codec::zstd}),
-                                   batch_at({13}, {.codec = kafka::Codec::zstd}),
-                                   batch_at({14}, {.log_append_time = 1014})});
+    const StoredLog log = log_of({large, batch_at({12}, {.codec = kafka::Codec::zstd}),
+                                  batch_at({13}, {.codec = kafka::Codec::zstd}),
+                                  batch_at({14}, {.log_append_time = 1014})});
     const auto steps = steps_for(log, 10, 15);
     REQUIRE(outline(steps) == "put 10+2, put 12+2, put 14+1");
     REQUIRE(as_text(kafka::BatchView::parse(steps[0].batch)->records()) ==
@@ -127,7 +133,7 @@ TEST_CASE("Copying back keeps the bytes of a large batch, and the codec of small
 }
 
 TEST_CASE("Copying back leaves a cut batch for the next fetch, and refuses a damaged one") {
-    FetchedLog log = log_of({batch_at({10}), batch_at({11})});
+    StoredLog log = log_of({batch_at({10}), batch_at({11})});
     log.batches.pop_back();
     REQUIRE(outline(steps_for(log, 10, 12)) == "put 10+1");
     log.batches[kafka::kBatchHeaderSize + 1] ^= std::byte{1};
@@ -158,7 +164,7 @@ TEST_CASE("Copying back resumes after each of its own steps, but not after a shi
 
 TEST_CASE("A resumed copy sends the same sequence numbers, so that the source drops a duplicate") {
     const std::string value(5000, 'x');
-    const FetchedLog log = log_of({batch_at({10, 11}, {}, value), batch_at({12}, {}, value)});
+    const StoredLog log = log_of({batch_at({10, 11}, {}, value), batch_at({12}, {}, value)});
     const auto steps = steps_for(log, 10, 13);
     CopyPosition position = resume_position(kCut, {12, 4, 12, placed(steps[0].batch, 10)}).value();
     REQUIRE(as_text(plan_copy(kCut, position, log, 13)->front().batch) == as_text(steps[1].batch));
