@@ -506,12 +506,6 @@ std::vector<Setting> own_log_settings() {
          .doc =
              "The directory with the keytabs that cluster links may use. If it is empty, no link "
              "can log in with Kerberos"},
-        {.name = "millrace.link.iam.hosts",
-         .type = T::list,
-         .fallback = "",
-         .doc =
-             "The hosts, or patterns such as *.kafka.eu-west-1.amazonaws.com, at which links may "
-             "log in with the credentials of millrace.link.aws, or else of the bucket"},
         {.name = "millrace.journal.enable",
          .type = T::boolean,
          .fallback = "true",

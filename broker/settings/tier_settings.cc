@@ -234,7 +234,13 @@ std::vector<Setting> settings_like_the_buckets() {
     static std::set<std::string> names;
     constexpr std::array<std::string_view, 9> kOfCredentials{
         "ssl", "credentials", "access", "secret", "session", "role", "web", "sts", "proxy"};
-    std::vector<Setting> all;
+    std::vector<Setting> all{
+        {.name = "millrace.link.iam.hosts",
+         .type = T::list,
+         .fallback = "",
+         .doc =
+             "The hosts, or patterns such as *.kafka.eu-west-1.amazonaws.com, at which links may "
+             "log in with the credentials of millrace.link.aws, or else of the bucket"}};
     for (const Setting& setting : bucket_settings()) {
         const std::string name(setting.name.substr(std::string_view("millrace.bucket.").size()));
         const auto add = [&](const char* prefix, std::string_view doc) {
