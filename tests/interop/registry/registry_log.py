@@ -158,6 +158,7 @@ def restore(rig):
                                        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,MORE:PLAINTEXT"]
         target.start()
         backups.restore(time_ms=cut["time_ms"])
+        backups.confirm()
         fresh = replica(rig, target)
         number = fresh.register("new", avro_record(f"After{highest}"))
         rig.checks.check(f"after {attempt} a new replica gives no id again", number > highest + SKIPPED_IDS // 2, number)

@@ -112,9 +112,10 @@ def entries_of_maps(rig):
                  for field in (entry, "map<string, bool> m = 1;")]
     for topic, (first, second) in ("entry", spellings), ("map", spellings[::-1]):
         tools.produce("protobuf", topic, [ONE], first, "value.schema.full.name=A.B")
-        tools.produce("protobuf", topic, [ONE], second, "value.schema.full.name=A.B", "auto.register=false")
+        tools.produce("protobuf", topic, [ONE], second, "value.schema.full.name=A.B")
         stored = tools.registry.ask(f"GET /subjects/{topic}-value/versions/1")["schema"]
-        rig.checks.equal("the first spelling is stored, and the other finds it",
+        rig.checks.equal("each spelling is a version", tools.registry.ask(f"GET /subjects/{topic}-value/versions"), [1, 2])
+        rig.checks.equal("the first is stored as it is, and the records of both are read",
                          ("MEntry" in stored, tools.consume("protobuf", topic, 2)[0]),
                          (topic == "entry", [ONE] * 2))
 
