@@ -473,8 +473,11 @@ LinkPlan plan_link(const LinkInput& input) {
 void take_link_answer(const LinkInput& input, const Status& answer, LinkPlan& plan) {
     const LinkRequest request = plan.request.value_or(LinkRequest());
     if (!answer) {
-        stamp(plan.status.conditions, link_failure(answer.error()), input.link.metadata.generation,
-              input.now);
+        api::Condition ready = link_failure(answer.error());
+        if (request.action == LinkAction::attach || input.link.spec.is_reverse) {
+            ready.message += " (in a ClusterLink, --set-aside-tail is the field setAsideTail)";
+        }
+        stamp(plan.status.conditions, ready, input.link.metadata.generation, input.now);
     } else if (request.action == LinkAction::create || request.action == LinkAction::update) {
         plan.status.settings_version =
             input.settings_version + (request.keeps_selection ? kPartly : "");
@@ -491,10 +494,8 @@ api::Condition link_failure(const Error& error) {
                          "the image of the controller has no cluster links; set a newer spec.image "
                          "in the KafkaCluster");
     }
-    const char* hint =
-        error.message.contains("--set-aside-tail") ? " (the field setAsideTail)" : "";
     return not_ready(error.code == Errc::invalid_argument ? "LinkRefused" : "NoAnswer",
-                     fmt::format("{:.2000}{}", error.message, hint));
+                     fmt::format("{:.2000}", error.message));
 }
 
 }  // namespace millrace::kube_operator::reconcile
