@@ -92,6 +92,7 @@ def work(link, site, count, leaves=True):
     worker.in_session("ShareAcknowledge", PLACE, -1, [dict(first_offset=first, last_offset=first + count - 1, acknowledge_types=[ACCEPT])])
     if leaves:
         worker.leave()
+        site.router.close()  # Kafka keeps the queue in memory until then
     return first
 
 
