@@ -190,6 +190,14 @@ class Loader {
         if (text.starts_with("\xEF\xBB\xBF")) {
             text.remove_prefix(3);
         }
+        // Only LF ends a comment in libprotobuf. A stray CR in another file keeps its meaning.
+        std::string with_line_feeds;
+        if (std::ranges::count(text, '\r') > 2 * std::ranges::count(trimmed, '\n') &&
+            text.contains("//")) {
+            with_line_feeds = text;
+            std::ranges::replace(with_line_feeds, '\r', '\n');
+            text = with_line_feeds;
+        }
         TRY(budget_.charge_text(text));
         TRY(parse_source(text, source));
         return true;

@@ -69,6 +69,8 @@ SPELLINGS = {
         f"extend google.protobuf.{kind}Options {{ bool o{number} = {number}; }}" for kind, number in order))
         for order in ([("File", 5000), ("Field", 5001), ("File", 5002)], [("File", 5000), ("File", 5002), ("Field", 5001)])],
     "enum": [proto("enum A { X = 0; } enum B { Y = 0; }"), proto("enum B { Y = 0; } enum A { X = 0; }")],
+    "line-ends": [proto("") | {"schema": end.join(['syntax = "proto3";', "// a note", "message P {}\n"])} for end in ("\r", "\r\n")],
+    "stray-return": [proto("// a note\r message Q {}\nmessage P {}"), proto("message P {}")],
     "properties": [avro(a=1, b=2, aliases=["X", "Y"]), avro(b=2, a=1, aliases=["Y", "X"])],
     "keys": [closed(a={}, b={}), closed(b={}, a={})],
 }
