@@ -23,7 +23,12 @@ void IdMarks::take_epoch(std::int32_t epoch) {
     if (epoch < 0) {
         return;
     }
-    if (const std::int64_t jump = std::int64_t{epoch} - x_epoch; jump >= kEpochJump) {
+    if (std::int64_t jump = std::int64_t{epoch} - x_epoch; jump >= kEpochJump) {
+        // A cut-over leads to the next million. Counted in full, 22 of them would use up all ids.
+        constexpr std::int64_t kCutOverStep = 1'000'000;
+        if (const auto cut_overs = (epoch / kCutOverStep) - (x_epoch / kCutOverStep)) {
+            jump = std::min(jump, (cut_overs * 5 * kEpochJump) + (epoch % kCutOverStep));
+        }
         const std::int32_t floor = mark_of("*").highest;
         for (auto& [context, mark] : x_marks) {
             mark.highest = static_cast<std::int32_t>(std::min<std::int64_t>(

@@ -203,6 +203,7 @@ def mirror(rig):
     link.run("failover")
     number = new.register("new", '"float"')
     rig.checks.check("after a failover no id is given again", number > lost + SKIPPED_IDS // 2, number)
+    rig.checks.check("and the ids last for 400 failovers", number < 2**31 // 400, number)
 
 
 def many_contexts(rig):

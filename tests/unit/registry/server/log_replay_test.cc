@@ -50,8 +50,12 @@ TEST_CASE("An aborted schema is not served, and its id is not given out") {
 }
 
 TEST_CASE("A jump of the leader epoch skips ids in every context, and only once") {
-    const auto [epoch, skipped] =
-        GENERATE(table<int, int>({{9'999, 0}, {10'003, 1'000'000}, {20'003, 2'000'000}}));
+    const auto [epoch, skipped] = GENERATE(table<int, int>({{9'999, 0},
+                                                            {10'003, 1'000'000},
+                                                            {20'003, 2'000'000},
+                                                            {1'000'000, 5'000'000},
+                                                            {1'010'000, 6'000'000},
+                                                            {22'000'000, 110'000'000}}));
     Log log;
     log.add(schema_with(7), 3);
     log.add(kOther, epoch);
