@@ -85,11 +85,14 @@ bool LinkSetup::Trial::recalls(const std::string& topic) const {
     const bool is_own = record != nullptr && record->link == link.name &&
                         link.controls.services.metadata.topic(topic) != nullptr;
     if (is_own && record->phase != mirror::Phase::promoted) {
+        const bool stops_keeping =
+            old_settings && !old_settings->follows_log_start && link.settings.follows_log_start;
         // A comparison cannot tell whether tombstones are lost.
         const auto stop = link.facts_of({topic, record}).first_stop(*record);
         return record->fetches() &&
                (!stop || stop->second.cause != mirror::StopCause::tombstones_lost) &&
-               (is(kafka::LinkAction::attach) ? stop.has_value() : changes_source() && attaches());
+               (is(kafka::LinkAction::attach) ? stop.has_value()
+                                              : stops_keeping || (changes_source() && attaches()));
     }
     return is(kafka::LinkAction::attach) ||
            (old_settings && !old_settings->takes_topic(topic) &&
@@ -220,6 +223,14 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
                 "the source does not show these topics, or the link leaves them out; "
                 "millrace link update changes its patterns");
         }
+        // The schemas that came unasked return when the link opens again.
+        const std::string name(kafka::kSchemasTopic);
+        if (link.record.is_closed() && link.settings.implies_topic(name) &&
+            !link.record.detached.contains(name) &&
+            (services.metadata.topic(name) == nullptr ||
+             to_set<std::string>(link.topics(), &MirrorTopic::name).contains(name))) {
+            trial.recalled.insert(name);
+        }
     } else if (link.record.is_closed()) {
         trial.note = "The link has ended; millrace link attach --topics makes it copy again.";
         return {};
@@ -247,7 +258,13 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
 
 Status LinkSetup::judge_topics(Trial& trial) const {
     TopicChoice& choice = trial.choice;
+    std::vector<std::string> heads;
     for (const Attachment& topic : choice.existing) {
+        for (const auto& [index, found] : topic.partitions) {
+            if (found.head > 0 && topic.failure.empty()) {
+                heads.push_back(fmt::format("{} offsets of {}-{}", found.head, topic.name, index));
+            }
+        }
         if (trial.may_attach(topic.name) || topic.is_empty()) {
             choice.refusals.erase(topic.name);
         }
@@ -264,9 +281,16 @@ Status LinkSetup::judge_topics(Trial& trial) const {
     }
     std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
     const std::string tails = describe_tails(choice.existing);
-    if (!tails.empty() && !trial.sets_aside()) {
+    std::string losses = tails.empty() ? "" : fmt::format("set aside {}; ", tails);
+    if (!heads.empty()) {
+        const std::string old = "old records that the source no longer has: " + summary_of(heads);
+        losses += fmt::format("{}delete {}; a link with --keep-log-start keeps them; ",
+                              tails.empty() ? "" : "it would also ", old);
+        trial.note += fmt::format("It deletes {}. ", old);
+    }
+    if (!losses.empty() && !trial.sets_aside()) {
         return refuse_link(fmt::format(
-            "nothing was changed, because this would set aside {}; {}", tails,
+            "nothing was changed, because this would {}{}", losses,
             trial.failures.empty() ? "to agree, repeat the command with --set-aside-tail"
                                    : summary_of(trial.failures) +
                                          ", so repeat the command later, or leave that topic out"));

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "broker/metadata/zk_paths.h"
+#include "broker/settings/topic_values.h"
 #include "lib/jobs/in_parallel.h"
 #include "lib/jobs/signal.h"
 #include "lib/kafka/admin/make_call.h"
@@ -64,13 +66,30 @@ struct ComparedLeader {
     }
 };
 
+bool is_past_retention(const api::Services& services, const std::string& topic, std::int64_t time) {
+    auto own = services.cluster.config_of(controller::paths::topic_entity(topic));
+    own = settings::read_stored_topic_values(own).readable;
+    const log::LogConfig config = settings::with_own(services.config.values().topics, own).log;
+    return config.cleanup_delete && config.retention_ms >= 0 && time >= 0 &&
+           services.loop.wall_now().millis - time > config.retention_ms;
+}
+
 Job<Comparison> compare_partition(const LinkContext& link, const Attachment& topic,
                                   std::int32_t index) {
     const ComparedLeader here{link, {topic.name, kafka::PartitionId(index)}};
     const ComparedLeader there{link, here.id, true};
     const ComparedLog own = CO_TRY(co_await here.open());
     const ComparedLog source = CO_TRY(with_context("the source", co_await there.open()));
-    co_return co_await compare_logs(own, source, optional_value(topic.cut_overs, index));
+    Comparison found =
+        CO_TRY(co_await compare_logs(own, source, optional_value(topic.cut_overs, index)));
+    const std::int64_t start = std::min(source.start, found.common_end);
+    if (link.settings.follows_log_start && start > own.start) {
+        const FoundBatch last = CO_TRY(co_await own.batch_at(start - 1));
+        if (!last || !is_past_retention(link.controls.services, topic.name, last->max_timestamp)) {
+            found.head = start - own.start;
+        }
+    }
+    co_return found;
 }
 
 // A topic that fails holds no other up.

@@ -12,6 +12,8 @@
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/jobs/in_parallel.h"
+#include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/admin/share_state.h"
 #include "lib/kafka/group_state.h"
 #include "lib/kafka/link_positions.h"
@@ -82,6 +84,23 @@ Future<kafka::CommitLinkOffsetsResponse> send_offsets(kafka::Client& client,
     return Future<kafka::CommitLinkOffsetsResponse>([&](const auto& done) {
         client.send<kafka::CommitLinkOffsetsRequest>(std::move(request), done);
     });
+}
+
+// A queue that has not started yet has only its settings, which decide whether it gets the backlog.
+Job<> add_configured_groups(const LinkContext& link, admin::ListedGroups& groups) {
+    using Response = kafka::ListConfigResourcesResponse;
+    const kafka::ListConfigResourcesRequest request{{std::to_underlying(admin::ConfigType::group)}};
+    auto call =
+        admin::make_call<Response>(kafka::AnyBroker{}, request, std::identity()).versions({1, 1});
+    const Response found = CO_TRY(co_await link.ask_source(std::move(call)));
+    auto known = to_set<std::string>(groups, &admin::ListedGroups::value_type::group_id);
+    for (const auto& one : found.config_resources) {
+        if (link.settings.takes_group(one.resource_name) &&
+            known.insert(one.resource_name).second) {
+            groups.emplace_back().group_id = one.resource_name;
+        }
+    }
+    co_return {};
 }
 
 }  // namespace
@@ -182,6 +201,10 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
 Job<> OffsetCopy::copy_settings(Round& round) {
     const Instant now = x_link.controls.services.loop.now();
     if (!round.topics.empty() && x_settings_due && (round.is_final || now >= *x_settings_due)) {
+        // That list needs Kafka 4.1 and the right for quotas, and the source logs each denial.
+        if (round.is_final || x_link.settings.copies_quotas) {
+            (void)co_await add_configured_groups(x_link, round.typed);
+        }
         const auto left = co_await copy_group_settings(x_link, round.typed);
         if (!left && left.error().code == Errc::unsupported) {
             x_settings_due.reset();  // Kafka 3 logs an error for each such request

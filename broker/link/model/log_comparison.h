@@ -25,6 +25,7 @@ struct Comparison {
     std::int64_t own_end = 0;
     std::int64_t tail = 0;  // the offsets behind common_end that this cluster still has
     std::optional<std::int64_t> common_time = std::nullopt;  // of the last common batch
+    std::int64_t head = 0;  // the offsets that following the source's start would delete early
 };
 
 // A batch that the source has deleted or compacted counts as common only if it lies before the

@@ -90,8 +90,9 @@ bool Attachment::is_empty() const {
 }
 
 bool Attachment::needs_cut() const {
-    return std::ranges::any_of(
-        partitions, [](const auto& one) { return one.second.common_end < one.second.own_end; });
+    return std::ranges::any_of(partitions, [](const auto& one) {
+        return one.second.common_end < one.second.own_end || one.second.head > 0;
+    });
 }
 
 TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,

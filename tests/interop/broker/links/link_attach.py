@@ -268,6 +268,30 @@ def schemas(rig):
     third.await_copy(SCHEMAS)
 
 
+def schemas_after_a_trial(rig):
+    link = copying(rig)
+    update(link, "t")
+    await_round(link, "_schemas")
+    link.run("failover")
+    link.source.write(SCHEMAS, "later")
+    rig.checks.check("the schemas return with the first topic", "_schemas" in link.run("attach", "--topics", "t"), link.printed)
+    link.await_copy(SCHEMAS)
+
+
+def longer_history(rig):
+    link = copying(rig)
+    link.run("promote")
+    link.target.trim(PLACE, 2)
+    link.target.write(PLACE, "new")
+    back = rig.new_link("back", link.target, link.source)
+    rig.checks.check("a reversal counts the old records too", "2 offsets of t-0" in back.create(".*", "--reverse", status=1), back.printed)
+    back.create(".*", "--reverse", "--keep-log-start")
+    back.run("status", "--wait")
+    rig.checks.check("so does an update that forgets the option", "2 offsets of t-0" in update(back, ".*", status=1), back.printed)
+    back.run("promote")
+    rig.checks.equal("and its advice keeps them", back.target.values(PLACE), ["a", "b", "new"])
+
+
 def missing_rights(rig):
     source = rig.new_site(settings=["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS",
                                     "sasl.enabled.mechanisms=PLAIN",
@@ -318,7 +342,7 @@ def second_attempt(rig):
 
 
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
-         narrowed_link, colliding_topic, late_writes, schemas, missing_rights, tiered_tail]
+         narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail]
 
 
 def main(binaries, kind, *chosen):

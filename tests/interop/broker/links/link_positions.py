@@ -146,6 +146,14 @@ def queue_moves(sites, source=None):
     checks.equal("which brings its settings", group_setting(east, LOCK), "25000")
 
 
+def unstarted_queue(sites):
+    east, west, link = sites.begin()
+    set_group(east, "share.auto.offset.reset", "earliest")
+    follow(link)
+    link.run("promote")
+    checks.equal("a queue that has not started has its settings", group_setting(west, "share.auto.offset.reset"), "earliest")
+
+
 def from_kafka(sites):
     queue_moves(sites, kraft_site(sites.stack, kafka_4_jars(), sites.folder / "kafka", settings=WITH_FEATURES).start())
 
@@ -259,7 +267,7 @@ def main(binaries, *names):
     if "from_kafka" in names and kafka_4_jars() is None:
         print("skipped: Kafka 4 cannot be had on this machine")
         return SKIPPED
-    usual = [no_added_record, queue_moves, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back]
+    usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
