@@ -156,6 +156,10 @@ TEST_CASE("what is declared as honoured goes into a field") {
         if (setting.name.contains(".bucket.")) {
             continue;  // lib/object_store reads them by name, and its tests set each
         }
+        if (setting.name.starts_with("millrace.link.aws.") ||
+            setting.name == "millrace.link.iam.hosts") {
+            continue;  // read by name too; interop/link_services logs in with them
+        }
         if (setting.name.starts_with("sasl.") || setting.name.starts_with("delegation.token.") ||
             setting.name == "connections.max.reauth.ms" ||
             setting.name == "connection.failed.authentication.delay.ms") {
