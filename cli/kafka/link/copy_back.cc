@@ -322,7 +322,12 @@ Result<std::vector<ReturningPartition>> returning_partitions(
         const bool is_mirror = kafka::link_state_of(topic.state) == kafka::LinkState::mirroring ||
                                kafka::link_state_of(topic.state) == kafka::LinkState::paused ||
                                kafka::link_state_of(topic.state) == kafka::LinkState::stopped;
-        if (!is_mirror && (is_name ? topic.name == pattern : TRY(filter.matches(topic.name)))) {
+        if (pattern.empty() && kafka::link_state_of(link.state) == kafka::LinkState::promoted &&
+            kafka::link_state_of(topic.state) == kafka::LinkState::failed_over) {
+            fmt::print(stderr, "WARNING: {} was detached before the promotion, and is not copied\n",
+                       unicode::visible(topic.name));
+        } else if (!is_mirror &&
+                   (is_name ? topic.name == pattern : TRY(filter.matches(topic.name)))) {
             TRY(with_context(fmt::format("topic {} cannot go back", topic.name),
                              add_partitions(topic, topic_in(here, topic.name),
                                             topic_in(source, topic.name), all)));
