@@ -90,9 +90,21 @@ bool cut_over_goes_on(const MirrorRecord& record, const TopicFacts& facts) {
     return !done_partitions(facts).empty() && std::ranges::none_of(facts.partitions, is_awaited);
 }
 
+// During the sealing a partition may get its first leader, or one whose copy ends elsewhere. It then
+// keeps its transactions open until they are listed.
 void note_cut_overs(MirrorRecord& record, const TopicFacts& facts) {
-    for (const PartitionFacts& partition : done_partitions(facts)) {
+    for (const PartitionFacts& partition : facts.partitions) {
         mirror::CutOver& cut = record.cut_overs[partition.index];
+        const bool has_moved = partition.report != nullptr && partition.report->copied_end >= 0 &&
+                               partition.report->copied_end != cut.offset &&
+                               !record.released.contains(partition.index);
+        if (record.phase == Phase::stopping ? !partition.is_done() : !has_moved) {
+            continue;
+        }
+        if (has_moved) {
+            record.aborted_count -=
+                static_cast<std::int32_t>(std::exchange(cut.aborted, {}).size());
+        }
         cut.offset = partition.report->copied_end;
         cut.epoch = partition.report->copied_epoch;
         for (const kafka::AbortedByLink& open : partition.report->open_transactions) {
@@ -151,19 +163,25 @@ bool apply_remedy(MirrorRecord& record, std::int32_t index, const mirror::Stop& 
     } else if (remedy == accept_gaps && stop.cause == StopCause::tombstones_lost) {
         record.accepts_gaps = true;
     } else if (remedy != none || !repeat_cut(record, index, stop)) {
-        // A higher delete.retention.ms would hide the loss of tombstones from a second look.
+        // A second look may miss these: a higher delete.retention.ms hides the loss of tombstones,
+        // and a last batch that is only in the bucket is not compared.
         return remedy == none && stop.cause != StopCause::none &&
-               stop.cause != StopCause::tombstones_lost && stop.cause != StopCause::own_records;
+               stop.cause != StopCause::tombstones_lost && stop.cause != StopCause::own_records &&
+               stop.cause != StopCause::records_differ;
     }
     return true;
 }
 
 // An order that fails, as on a full disk, is dropped. Its partition stops again if it has to.
+// Leader epochs may not show the difference that an attachment has found, so that one is stored.
 NextRecord call_off_rewinds(MirrorRecord record, const TopicFacts& facts) {
     bool is_changed = false;
     for (const PartitionFacts& partition : facts.partitions) {
         if (partition.report != nullptr && !partition.report->problem.empty()) {
-            record.rewinds.erase(partition.index);
+            const auto order = record.rewinds.extract(partition.index);
+            if (order && record.resumes == 0 && order.mapped().offset < INT64_MAX - 1) {
+                record.stops[partition.index] = {StopCause::records_differ, order.mapped().offset};
+            }
             is_changed = true;
         }
     }
@@ -212,7 +230,9 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
         next.is_rewound = true;
         next.epoch_floor = std::max(record.epoch_floor, facts.highest_epoch) + 1;
     } else if (record.phase == Phase::stopping && cut_over_goes_on(record, facts)) {
+        note_cut_overs(next, facts);
         next.phase = Phase::sealing;
+    } else if (record.phase == Phase::sealing) {
         note_cut_overs(next, facts);
     }
     return next == record ? std::nullopt : NextRecord(std::move(next));
@@ -288,7 +308,9 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
             std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) +
             kEpochLead);
     }
-    record.stops.clear();
+    // A later attachment has to know of lost tombstones.
+    std::erase_if(record.stops,
+                  [](const auto& stop) { return stop.second.cause != StopCause::tombstones_lost; });
     record.unconfirmed_cuts.clear();
     record.past_cuts.clear();
     for (const PartitionFacts& partition : facts.partitions) {
@@ -330,6 +352,10 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
                       bool sets_aside) {
     fresh.phase = Phase::rewinding;
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
+    if (topic.before != nullptr && topic.before->phase == Phase::promoted && !topic.is_reversal &&
+        topic.before->source_topic_id == topic.source_id) {
+        fresh.stops = topic.before->stops;
+    }
     // The time of the last append here may be that of a tail, which says nothing about the source.
     std::int64_t common_time = facts.now_millis;
     for (const PartitionFacts& partition : facts.partitions) {

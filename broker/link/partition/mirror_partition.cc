@@ -122,6 +122,9 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
         x_copy.reconnected();
         x_rewind.reset();
     }
+    if (before->source_topic_id != x_record->source_topic_id) {
+        x_source_stop = StopCause::none;
+    }
     if (x_rewind != nullptr && own_log(partition->log()).is_empty()) {
         x_progress = first_progress(partition->log(), *x_record, moment_of(x_loop));
     }
@@ -434,6 +437,11 @@ void MirrorPartition::advance_phase(replica::Partition& partition) {
     }
     const CutOver copy =
         end_of_copy(log.epochs(), log.log_end_offset(), log.producers(), x_record->epoch_floor);
+    if (const auto noted = x_record->cut_overs.find(x_id.partition.value());
+        noted != x_record->cut_overs.end() && noted->second.offset != copy.offset &&
+        noted->second.aborted != copy.aborted) {
+        return;  // the controller has to list these transactions first
+    }
     for (const Bytes& batch : sealing_batches(copy, log.producers(), x_loop.wall_now().millis)) {
         if (const log::AppendResult result = partition.append_seal(batch); !result.ok()) {
             x_problem = fmt::format("cannot end the copy: {}", result.message);

@@ -83,6 +83,51 @@ TEST_CASE("A cut-over waits for every leader in each phase, and for the groups a
     REQUIRE(topic.status({.link = link}).state == "failed-over");
 }
 
+TEST_CASE("The open transactions of a partition that joins during the sealing are listed") {
+    Reported topic;
+    TopicFacts facts = topic.facts();
+    facts.partitions[1] = {.index = 1, .has_leader = false};
+    MirrorRecord record =
+        routine_step(begin_cut_over(topic.record, facts, true).value(), facts).value();
+    topic.reports[1].is_done = false;
+    topic.reports[1].open_transactions = {{9, 25}};
+    record = routine_step(record, topic.facts()).value();
+    REQUIRE(record.cut_overs.at(1).aborted == std::vector<mirror::OpenTransaction>{{9, 25}});
+    REQUIRE(record.cut_overs.at(1).offset == 30);
+    REQUIRE_FALSE(routine_step(record, topic.facts()));
+
+    topic.reports[1].copied_end = 35;  // a replica with a longer copy is elected
+    topic.reports[1].open_transactions = {{9, 33}};
+    record = routine_step(record, topic.facts()).value();
+    REQUIRE(record.cut_overs.at(1).aborted == std::vector<mirror::OpenTransaction>{{9, 33}});
+    REQUIRE(record.aborted_count == 1);
+}
+
+TEST_CASE("An attachment whose cut is called off stays stopped where the records differ") {
+    Reported topic;
+    Attachment found;
+    found.partitions = {{0, {30, 30}}, {1, {7, 30}}};
+    topic.reports[1].problem = "cannot change the log";
+    MirrorRecord record = attached(topic.record, topic.facts(), found, true);
+    record = after_group_limits(resume(record, topic.facts(), kafka::LinkRemedy::none).value(),
+                                topic.facts());
+    REQUIRE(record.stops ==
+            std::map<std::int32_t, mirror::Stop>{{1, {StopCause::records_differ, 7}}});
+    REQUIRE_FALSE(resume(record, topic.facts(), kafka::LinkRemedy::none));
+}
+
+TEST_CASE("Lost tombstones stop a topic that is detached and attached again") {
+    Reported topic;
+    topic.stop(StopCause::tombstones_lost, 20, 5000);
+    MirrorRecord detached = begin_cut_over(topic.record, topic.facts(), true).value();
+    detached.phase = Phase::promoted;
+    Attachment found;
+    found.before = std::make_shared<const MirrorRecord>(detached);
+    REQUIRE(attached(topic.record, topic.facts(), found, true).stops.contains(1));
+    found.is_reversal = true;
+    REQUIRE(attached(topic.record, topic.facts(), found, true).stops.empty());
+}
+
 TEST_CASE("A partition without a leader, and groups without a coordinator, follow later") {
     using Limits = std::map<std::int32_t, std::int64_t>;
     const Reported topic;
