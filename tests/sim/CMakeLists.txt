@@ -85,6 +85,8 @@ foreach(scenario promotion failover unclean-election recreated-topic lost-record
   add_test(NAME sim/${name}_long COMMAND sim_test --link ${scenario} --first 1001 --seeds 50)
   set_tests_properties(sim/${name}_long PROPERTIES TIMEOUT 3600)
 endforeach()
+# In this seed a replica with a longer copy is elected after the failover has listed the open transactions.
+add_test(NAME sim/link_longer_copy_check COMMAND sim_test --link failover --seed 796726934498)
 # Tiered storage.
 foreach(scenario leaders new-replica two-disks unclean-election retention deleted-topic switch-off lost-head pages large-segment)
   string(REPLACE "-" "_" name tier_${scenario})

@@ -22,6 +22,10 @@ struct Standstill {
     link::Place place = {};  // empty if the text is not that of a partition
 };
 
+inline bool is_being_cut(const link::LinkStatus::Topic& topic) {
+    return topic.waiting_for.contains("change its log");
+}
+
 std::vector<Standstill> standstills_in(const link::LinkStatus& status);
 // Those that a series of seeds has to reach.
 std::vector<std::string> standstill_marks();

@@ -17,8 +17,9 @@ using Jobs = std::map<std::int64_t, std::string>;  // by offset; a marker has no
 
 template <class T>
 Result<T> send_call(Location& site, kafka::admin::Call<T> call) {
-    return site->caller.await<T>(
-        [&](const auto& then) { std::move(call).send(site->caller.cluster(), then); });
+    return site->caller.await<T>([&](const auto& then) {
+        std::move(call).repeating(kafka::admin::Repeat::items).send(site->caller.cluster(), then);
+    });
 }
 
 template <class Part>
@@ -155,7 +156,7 @@ Status Consumers::take_jobs_of(kafka::BrokerId leader, const kafka::Uuid& topic,
                                    .partitions = {{.partition_index = partition}}};
     const kafka::ShareFetchRequest fetch{.group_id = kWorkers,
                                          .member_id = kWorker,
-                                         .max_wait_ms = 100,
+                                         .max_wait_ms = 50,
                                          .min_bytes = 1,
                                          .max_records = takes_all ? 500 : 8,
                                          .batch_size = 500,
@@ -193,7 +194,11 @@ Status Consumers::check_processed(const std::string& group, const LogImage& log,
 
 Status Consumers::finish() {
     return x_estate.eventually("all records are processed", [this]() -> Status {
-        TRY(take_jobs(true));
+        // A fetch ends with its segment.
+        for (std::size_t known = SIZE_MAX; known != x_processed[kWorkers].size();) {
+            known = x_processed[kWorkers].size();
+            TRY(take_jobs(true));
+        }
         for (const auto& [place, log] : x_estate.primary().logs) {
             if (!log.is_compacted()) {
                 TRY(check_processed(kWorkers, log, log.end));

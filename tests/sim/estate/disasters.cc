@@ -8,24 +8,46 @@
 
 namespace millrace::sim::estate {
 
-Status Disasters::await_cut(Location& site) {
-    TRY(site->await_backup(true));
-    return site->shared.eventually("the cut is known", [&] { return note_cut(site); });
+namespace {
+
+Result<Instant> time_of(const Location& site, const backup::Cut& cut) {
+    const auto times = site->history.when_controller_read(cut.time_ms);
+    if (times.empty()) {
+        return fail(Errc::conflict, "no controller's clock has shown the time of the cut");
+    }
+    return std::ranges::min(times, {}, &backup::Period::from).from;
 }
 
-Status Disasters::note_cut(Location& site) {
-    const backup::Cut cut = TRY(site->describe()).last_whole_cut;
-    if (cut.number < 0) {
-        return fail(Errc::busy, "the controller knows no whole cut");
+}  // namespace
+
+Status Disasters::await_cut(Location& site) {
+    TRY(x_estate.eventually("no log waits to be cut", [&]() -> Status {
+        TRY(site->follow_advice());
+        const LinkStatus status = TRY(x_operator.status(site));
+        TRY(x_operator.unblock_cuts(site, status));
+        return std::ranges::any_of(status.topics, is_being_cut) ? fail(Errc::busy, "one does")
+                                                                : Status{};
+    }));
+    TRY(site->await_backup(true));
+    return site->shared.eventually("the cut is known", [&]() -> Status {
+        const backup::Cut cut = TRY(site->describe()).last_whole_cut;
+        site.sound_since = TRY(time_of(site, cut));
+        site.cuts.push_back(cut);
+        return {};
+    });
+}
+
+void Disasters::note_cut(Location& site) {
+    if (const auto status = site->describe();
+        status && time_of(site, status->last_whole_cut).value_or(Instant{}) >= site.sound_since) {
+        site.cuts.push_back(status->last_whole_cut);
     }
-    site.cuts.push_back(cut);
-    return {};
 }
 
 Location& Disasters::hit_any_site(std::string_view what) {
     Location& site = x_estate.sites[x_random.below(2)];
     x_estate.tell(fmt::format("{} at {}", what, site->site.name()));
-    site.cuts.clear();
+    site.distrust_cuts();
     return site;
 }
 
@@ -33,6 +55,11 @@ void Disasters::work_for(Duration length) {
     x_estate.write_for(length);
     x_world.run_for(length);
     x_consumers.work();
+}
+
+Status Disasters::order(LinkAction action) {
+    return x_estate.eventually("the order is accepted",
+                               [&] { return x_operator.give(x_estate.standby(), action); });
 }
 
 Status Disasters::await_standstill(std::string_view mark) {
@@ -70,7 +97,7 @@ void Disasters::replace(Location& site, Cluster& successor, Instant time, bool k
     }
     site.addresses.insert(successor.site.address());
     site.cluster = &successor;
-    site.cuts.clear();
+    site.distrust_cuts();
     x_estate.tell(fmt::format("{} has the state of {} ms, at {} address", successor.site.name(),
                               to_millis(time.since_start), keeps_address ? "the same" : "a new"));
 }
@@ -93,29 +120,24 @@ Status Disasters::restore_from_backup() {
     TRY(x_estate.calm_down());
     Location& site = x_estate.sites[x_random.below(2)];
     x_estate.reach(&site == &x_estate.primary() ? kRestoredPrimary : kRestoredStandby);
+    note_cut(site);
     if (site.cuts.empty()) {
         TRY(await_cut(site));
         work_for(1s);
     }
-    (void)note_cut(site);
     const backup::Cut cut =
         x_random.chance(0.5) ? site.cuts.back() : site.cuts[x_random.below(site.cuts.size())];
-    const auto times = site->history.when_controller_read(cut.time_ms);
-    if (times.empty()) {
-        return fail(Errc::conflict, "no controller's clock has shown the time of the cut");
-    }
-    backup::Command order = backup::command_of(kafka::BackupAction::restore, site->id);
-    order.cut = cut.number;
+    backup::Command command = backup::command_of(kafka::BackupAction::restore, site->id);
+    command.cut = cut.number;
     backup::Role role = site->role;
     role.expects_restore = true;
     Cluster& restored = x_estate.add_cluster(site, role);
     for (const auto& [topic, count] : x_estate.partition_counts) {
         restored.site.replica_checks().expect_rewind(topic);  // the cut may have such an order
     }
-    replace(site, restored, std::ranges::min(times, {}, &backup::Period::from).from,
-            x_random.chance(0.6));
+    replace(site, restored, TRY(time_of(site, cut)), x_random.chance(0.6));
     TRY(restored.heal());
-    TRY(x_estate.restores.restore_without_faults(restored, order));
+    TRY(x_estate.restores.restore_without_faults(restored, command));
     TRY(backup::confirm(restored));
     TRY(x_estate.eventually("the restore is done", [&]() -> Status {
         const auto all = TRY(restored.describe()).restores;
@@ -126,8 +148,7 @@ Status Disasters::restore_from_backup() {
     return take_into_service(site);
 }
 
-// While the store is down, nothing tells the brokers that they have gone back. They then use the
-// leader epochs of their original again.
+// Restarts give the original, and so its mirrors, later leader epochs than the copy has.
 Status Disasters::restore_all_volumes() {
     TRY(x_estate.calm_down());
     Location& site = hit_any_site("old volumes");
@@ -195,7 +216,7 @@ Status Disasters::damage_objects(void (backup::Harm::*harm)(const backup::Harm::
         }
     });
     for (Location& site : x_estate.sites) {
-        site.cuts.clear();
+        site.distrust_cuts();
     }
     return {};
 }
@@ -236,6 +257,31 @@ Status Disasters::delete_records() {
                                [&] { return site->admin.delete_records(place, below); });
 }
 
+Status Disasters::delete_topic(Location& site, const std::string& topic) {
+    x_estate.tell(topic + " is deleted");
+    for (std::int32_t index = 0; index < x_estate.partition_counts.at(topic); ++index) {
+        site.holdings.release({topic, index}, 0);
+    }
+    return x_estate.eventually("the topic is deleted", [&]() -> Status {
+        TRY(site->admin.delete_topic(topic));
+        const bool exists = TRY(site->admin.partitions()).contains({topic, 0});
+        return exists ? fail(Errc::busy, "it exists") : Status{};
+    });
+}
+
+// While the link is paused, an ordinary topic takes the place of a mirror.
+Status Disasters::replace_mirror() {
+    Location& site = x_estate.standby();
+    const std::string topic = x_estate.any_topic();
+    TRY(x_estate.calm_down());
+    TRY(order(LinkAction::pause));
+    x_world.run_for(500ms);
+    TRY(delete_topic(site, topic));
+    TRY(x_estate.open_topic(site, topic));
+    TRY(x_estate.write(site, {topic, 0}, 2));
+    return order(LinkAction::resume);
+}
+
 // The standby keeps the old topic. Its link sees it missing for a while, or only finds the new one.
 Status Disasters::create_topic_again() {
     const bool is_seen = x_random.chance(0.4);
@@ -243,15 +289,7 @@ Status Disasters::create_topic_again() {
     TRY(is_seen ? x_operator.converge() : x_estate.audit(x_estate.primary()));
     Location& site = x_estate.primary();
     const std::string topic = x_estate.any_topic();
-    x_estate.tell(topic + " is deleted");
-    for (std::int32_t index = 0; index < x_estate.partition_counts.at(topic); ++index) {
-        site.holdings.release({topic, index}, 0);
-    }
-    TRY(x_estate.eventually("the topic is deleted", [&]() -> Status {
-        TRY(site->admin.delete_topic(topic));
-        return TRY(site->admin.partitions()).contains({topic, 0}) ? fail(Errc::busy, "it exists")
-                                                                  : Status{};
-    }));
+    TRY(delete_topic(site, topic));
     if (is_seen) {
         TRY(await_standstill("stop:topic-deleted"));
         (void)x_operator.tend(x_estate.standby(), TRY(x_operator.status(x_estate.standby())));
@@ -264,10 +302,6 @@ Status Disasters::expire_tombstone() {
     const Place place{link::kTable, 0};
     Location& source = x_estate.primary();
     Location& copy = x_estate.standby();
-    const auto order = [&](LinkAction action) {
-        return x_estate.eventually("the order is accepted",
-                                   [&] { return x_operator.give(copy, action); });
-    };
     const auto keep_tombstones_for = [&](const std::string& millis) -> Status {
         TRY(source->set(place.topic, "delete.retention.ms", millis));
         return x_estate.eventually("the setting is copied", [&]() -> Status {
@@ -276,26 +310,27 @@ Status Disasters::expire_tombstone() {
         });
     };
     TRY(x_estate.calm_down());
-    TRY(source->write(place, {"doomed", "doomed"}));
+    TRY(source->write(place, {kDoomed, kDoomed}));
     TRY(x_operator.converge());
     TRY(keep_tombstones_for("2000"));
     TRY(order(LinkAction::pause));
     x_world.run_for(1s);
-    TRY(source->write(place, {"doomed", std::nullopt}));
+    TRY(source->write(place, {kDoomed, std::nullopt}));
     TRY(x_estate.audit(source));
     TRY(x_estate.eventually("the tombstone is removed", [&]() -> Status {
         TRY(source->end_hold());
         TRY(x_estate.write(source, place, 5));
         x_world.run_for(1s);
-        const auto is_doomed = [](const auto& record) { return record.second.key == "doomed"; };
+        const auto is_doomed = [](const auto& record) { return record.second.key == kDoomed; };
         return std::ranges::none_of(TRY(source->admin.read(place)).committed, is_doomed)
                    ? Status{}
                    : fail(Errc::busy, "it is there");
     }));
     TRY(order(LinkAction::resume));
     TRY(await_standstill("stop:tombstones-lost"));
-    source.cuts.clear();
-    copy.cuts.clear();
+    x_estate.has_hidden_gaps = true;
+    source.distrust_cuts();
+    copy.distrust_cuts();
     return keep_tombstones_for("86400000");
 }
 

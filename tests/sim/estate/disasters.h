@@ -19,8 +19,8 @@ class Disasters final : public BucketAccidents {
         : x_estate(estate), x_operator(person), x_consumers(consumers) {}
 
     // Does what the status of the backup asks for, until a whole cut has all that is committed.
-    static Status await_cut(Location& site);
-    static Status note_cut(Location& site);
+    Status await_cut(Location& site);
+    static void note_cut(Location& site);
 
     // A site is lost, and a new cluster gets one of its cuts.
     Status restore_from_backup();
@@ -28,6 +28,7 @@ class Disasters final : public BucketAccidents {
     Status restore_coordinator();
     Status delete_records();
     Status create_topic_again();
+    Status replace_mirror();
     Status expire_tombstone();
 
     Status restore_all_volumes() override;
@@ -47,6 +48,8 @@ class Disasters final : public BucketAccidents {
     void replace(Location& site, Cluster& successor, Instant time, bool keeps_address);
     Status take_into_service(Location& site);
     void work_for(Duration length);
+    Status delete_topic(Location& site, const std::string& topic);
+    Status order(LinkAction action);  // at the standby
     Status await_standstill(std::string_view mark);
 
     Estate& x_estate;

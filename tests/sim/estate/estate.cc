@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "tests/sim/estate/advice.h"
 #include "tests/sim/link/site_clients.h"
 #include "tests/sim/servers.h"
 
@@ -11,21 +12,36 @@ namespace {
 
 // A run has many steps, so its clusters are small and notice failures soon.
 backup::Role draw_role(Random& random) {
-    backup::Role role{.brokers = tier::draw_from<std::int16_t>(random, {1, 1, 1, 1, 2, 2, 2, 3}),
-                      .interval = 2s,
-                      .settings = {{"zookeeper.session.timeout.ms", "3000"},
-                                   {"replica.lag.time.max.ms", "3000"},
-                                   {"offsets.topic.num.partitions", "1"},
-                                   {"transaction.state.log.num.partitions", "1"},
-                                   {"share.coordinator.state.topic.num.partitions", "1"},
-                                   {"group.share.session.timeout.ms", "2000"},
-                                   {"log.cleaner.backoff.ms", "500"}}};
+    backup::Role role{
+        .brokers = tier::draw_from<std::int16_t>(random, {1, 1, 1, 1, 1, 1, 2, 2, 2, 3}),
+        .interval = 2s,
+        .settings = {{"zookeeper.session.timeout.ms", "3000"},
+                     {"replica.lag.time.max.ms", "3000"},
+                     {"offsets.topic.num.partitions", "1"},
+                     {"transaction.state.log.num.partitions", "1"},
+                     {"share.coordinator.state.topic.num.partitions", "1"},
+                     {"group.share.session.timeout.ms", "2000"},
+                     {"log.cleaner.backoff.ms", "500"}}};
     ConfigSource features;
     add_feature_settings(features, random, role.brokers);
     for (const Property& entry : features.entries) {
         role.settings.emplace(entry.key, entry.value);
     }
     return role;
+}
+
+// Such a topic serves nothing, and may wait for a command.
+std::set<std::string> topics_being_cut(Location& site) {
+    std::set<std::string> names;
+    if (!site->site.replica_checks().rewinding().empty()) {
+        const auto status = site->admin.link_status().value_or(link::LinkStatus());
+        for (const auto& topic : status.topics) {
+            if (is_being_cut(topic)) {
+                names.insert(topic.name);
+            }
+        }
+    }
+    return names;
 }
 
 }  // namespace
@@ -113,10 +129,19 @@ void Estate::set_separated(bool is_separated) {
     }
 }
 
+// A topic that is still being deleted counts as one that exists.
+Status Estate::open_topic(Location& site, const std::string& topic) {
+    site.holdings.end_releases(topic, world.now());
+    return eventually(topic + " exists", [&]() -> Status {
+        TRY(site->admin.create_topic(topic, partition_counts.at(topic)));
+        return TRY(site->admin.partitions()).contains({topic, 0}) ? Status{}
+                                                                  : fail(Errc::busy, "it does not");
+    });
+}
+
 Status Estate::start_applications() {
     for (const auto& [topic, count] : partition_counts) {
-        TRY(primary()->create_topic(topic, count, false));
-        primary().holdings.end_releases(topic, world.now());
+        TRY(open_topic(primary(), topic));
     }
     TRY(primary()->set(link::kLedger, "segment.bytes", "700"));
     TRY(switch_tiering_on(primary()));
@@ -154,10 +179,13 @@ Status Estate::write(Location& site, const Place& place, std::int64_t count) {
 // A mirror may have open transactions for as long as it does not copy.
 Status Estate::read_logs(Location& site) {
     const auto present = TRY(site->admin.partitions());
+    const std::set<std::string> closed = topics_being_cut(site);
     const auto& acknowledged = site->site.workload().acknowledged;
     for (const Place& place : places()) {
         LogImage& log = site.logs[place] = {.place = place};
-        if (present.contains(place)) {
+        if (closed.contains(place.topic)) {
+            log.end = INT64_MAX;  // as behind an open transaction
+        } else if (present.contains(place)) {
             log = TRY(&site == &primary() ? site->read_closed(place) : site->admin.read(place));
         }
     }

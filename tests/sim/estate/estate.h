@@ -15,13 +15,22 @@ namespace millrace::sim::estate {
 using backup::Cluster;
 using backup::Logs;
 
+inline constexpr const char* kDoomed = "doomed";  // a key and its value, whose tombstone expires
+
 struct Location {
     std::string name;
     Cluster* cluster = nullptr;
     std::set<std::string> addresses = {};  // those that lead to the present cluster
     Holdings holdings = {};
     Logs logs = {};                      // as of the last audit
-    std::vector<backup::Cut> cuts = {};  // whole ones since its last accident, or none
+    std::vector<backup::Cut> cuts = {};  // whole ones, from `sound_since` on
+    Instant sound_since = backup::kNever;
+
+    // After an accident, no cut is restored until the backup has been seen to be whole again.
+    void distrust_cuts() {
+        cuts.clear();
+        sound_since = backup::kNever;
+    }
 
     Cluster* operator->() const { return cluster; }
 };
@@ -55,7 +64,9 @@ class Estate {
     Status calm_down();
     void set_separated(bool is_separated);
 
-    // Creates the topics that the primary lacks, and starts its producers anew.
+    // For a topic that is no mirror, and is about to be written. It is created if it is missing.
+    Status open_topic(Location& site, const std::string& topic);
+    // Opens all topics of the primary, and starts its producers anew.
     Status start_applications();
     Status switch_tiering_on(Location& site);
     // The producers go on while the caller does.
@@ -73,6 +84,8 @@ class Estate {
     std::map<std::string, std::int32_t> partition_counts;
     std::array<Location, 2> sites{{{"east"}, {"west"}}};
     Values deleted;  // by DeleteRecords, which a link repeats at its own site
+    // Only the link knows that tombstones have expired, because their retention was raised since.
+    bool has_hidden_gaps = false;
 
  private:
     Status read_logs(Location& site);

@@ -33,6 +33,7 @@ class EstateRun {
     Status restore_coordinator() { return x_disasters.restore_coordinator(); }
     Status delete_records() { return x_disasters.delete_records(); }
     Status create_topic_again() { return x_disasters.create_topic_again(); }
+    Status replace_mirror() { return x_disasters.replace_mirror(); }
     Status expire_tombstone() { return x_disasters.expire_tombstone(); }
     Status suffer() { return have_accident(x_estate.world, x_disasters); }
 
@@ -73,6 +74,7 @@ constexpr auto kSteps = std::to_array<Step>({
     {"old-coordinator", &EstateRun::restore_coordinator, {1, 0}},
     {"deleted-records", &EstateRun::delete_records, {3, 2}},
     {"recreated-topic", &EstateRun::create_topic_again, {2, 1}},
+    {"replaced-mirror", &EstateRun::replace_mirror, {2, 0}},
     {"expired-tombstone", &EstateRun::expire_tombstone, {1, 0}},
     {"accident", &EstateRun::suffer, {7, 4}},
 });
@@ -89,10 +91,10 @@ Outcome EstateRun::run() {
     return backup::outcome_of(x_estate.shared, x_estate.restores);
 }
 
-// Whatever the steps have left, the standby can catch up and take over, and both backups go on.
+// Whatever the steps have left, the standby can catch up and take over, and the backups go on.
 Status EstateRun::run_stages() {
     TRY(prepare());
-    for (std::int64_t left = x_random.between(3, 6); left > 0; --left) {
+    for (std::int64_t left = x_random.between(3, 5); left > 0; --left) {
         TRY(take_step());
     }
     x_estate.tell("the steps are over");
@@ -105,10 +107,9 @@ Status EstateRun::run_stages() {
     }
     TRY(promote());
     x_estate.write_for(600ms);
-    TRY(Disasters::await_cut(x_estate.standby()));
+    TRY(x_disasters.await_cut(x_estate.sites[x_random.below(2)]));
     TRY(check_all());
-    TRY(x_consumers.finish());
-    return Disasters::await_cut(x_estate.primary());
+    return x_consumers.finish();
 }
 
 Status EstateRun::prepare() {
@@ -123,8 +124,10 @@ Status EstateRun::prepare() {
     TRY(x_operator.converge());
     TRY(x_estate.eventually("the positions are copied",
                             [this] { return x_consumers.check_nothing_repeated(link::kLedger); }));
-    TRY(Disasters::await_cut(x_estate.standby()));
-    return Disasters::note_cut(x_estate.primary());
+    for (Location& site : x_estate.sites) {
+        site.sound_since = x_estate.world.now();
+    }
+    return {};
 }
 
 Status EstateRun::take_step() {
@@ -154,9 +157,7 @@ Status EstateRun::take_step() {
 Status EstateRun::check_all() {
     for (Location& site : x_estate.sites) {
         TRY(x_estate.audit(site));
-        if (!site.cuts.empty()) {
-            (void)Disasters::note_cut(site);
-        }
+        Disasters::note_cut(site);
     }
     return x_consumers.check_nothing_skipped();
 }
@@ -243,8 +244,7 @@ Status EstateRun::detach() {
 
 Status EstateRun::write_at_standby(const std::string& topic) {
     Location& site = x_estate.standby();
-    site.holdings.end_releases(topic, x_estate.world.now());
-    TRY(site->create_topic(topic, x_estate.partition_counts.at(topic), false));
+    TRY(x_estate.open_topic(site, topic));
     return x_estate.write(site, {topic, 0}, tier::draw_from(x_random, {0, 1, 6}));
 }
 

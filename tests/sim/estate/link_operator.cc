@@ -145,8 +145,10 @@ Status LinkOperator::release_announced(Location& site, const Standstill& stop, L
         for (std::int32_t i = 0; i < x_estate.partition_counts.at(stop.place.topic); ++i) {
             site.holdings.release({stop.place.topic, i}, 0);
         }
+    } else if (remedy == LinkRemedy::accept_gaps) {
+        x_has_accepted_gaps = true;
+        x_estate.deleted.insert(kDoomed);
     }
-    x_has_accepted_gaps |= remedy == LinkRemedy::accept_gaps;
     return {};
 }
 
@@ -173,7 +175,11 @@ Status LinkOperator::obey(Location& site, const std::string& command,
             TRY(release_announced(site, stop, static_cast<LinkRemedy>(order.remedy)));
         }
     }
-    return give(site, order);
+    // The source may have been replaced as well, which the status shows as a problem of its own.
+    const Status answer = give(site, order);
+    const bool is_replaced =
+        !answer && TRY(status(site)).source_cluster_id != x_estate.other_than(site)->id;
+    return is_replaced && order.remedy > 0 ? give(site, LinkAction::update) : answer;
 }
 
 // Each of the commands in the text has to lead on, so one is chosen and no other is tried.
@@ -185,7 +191,7 @@ Status LinkOperator::lead_on(Location& site, const Standstill& standstill) {
     }
     TRY(x_estate.audit(site));
     Random& random = x_estate.random;
-    const std::string& command = commands[random.chance(0.3) ? 0 : random.below(commands.size())];
+    const std::string& command = commands[random.chance(0.5) ? 0 : random.below(commands.size())];
     const auto lasts = [&](const Standstill& now) {
         return now.mark == standstill.mark && now.place == standstill.place &&
                std::ranges::count(commands_in(now.text), command) > 0;
@@ -205,6 +211,15 @@ Status LinkOperator::lead_on(Location& site, const Standstill& standstill) {
             }
             return look_again(answer);
         });
+}
+
+Status LinkOperator::unblock_cuts(Location& site, const LinkStatus& status) {
+    for (const Standstill& standstill : standstills_in(status)) {
+        if (standstill.text.contains(kEndTiering)) {
+            TRY(lead_on(site, standstill));
+        }
+    }
+    return {};
 }
 
 Status LinkOperator::tend(Location& site, const LinkStatus& status) {
@@ -240,7 +255,8 @@ Status LinkOperator::try_attaching(const LinkStatus& status, const std::string& 
         return look_again(give(site, LinkAction::create));
     }
     TRY(tend(site, status));
-    if (kafka::is_cut_over(state_of(status)) && x_estate.random.chance(0.3)) {
+    if (kafka::is_cut_over(state_of(status)) && !x_estate.has_hidden_gaps &&
+        x_estate.random.chance(0.3)) {
         return look_again(give(site, LinkAction::remove));
     }
     if (!x_estate.primary().addresses.contains(source_of(status))) {
@@ -269,12 +285,7 @@ Status LinkOperator::cut_over(Location& site, LinkAction action, const std::stri
         if (kafka::is_cut_over(state) || (answer && !topic.empty() && one == now.topics.end())) {
             return {};
         }
-        if (action == LinkAction::promote) {
-            TRY(tend(site, now));
-        } else if (const auto all = standstills_in(now);
-                   std::ranges::count(all, "stop:tiered-tail", &Standstill::mark) > 0) {
-            TRY(lead_on(site, *std::ranges::find(all, "stop:tiered-tail", &Standstill::mark)));
-        }
+        TRY(action == LinkAction::promote ? tend(site, now) : unblock_cuts(site, now));
         if (state <
             (action == LinkAction::promote ? LinkState::promoting : LinkState::failing_over)) {
             answer = give(site, action, topic);
@@ -309,6 +320,9 @@ Status LinkOperator::converge() {
         return check_equal();
     }));
     x_estate.tell("the sites are equal");
+    if (std::exchange(x_estate.has_hidden_gaps, false)) {
+        site.distrust_cuts();
+    }
     site->site.replica_checks().end_rewinds();
     for (const auto& [place, log] : site.logs) {
         site.holdings.end_releases(place.topic, x_estate.world.now());

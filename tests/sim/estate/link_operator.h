@@ -35,6 +35,8 @@ class LinkOperator {
     Status give(Location& site, LinkAction action, const std::string& topics = "");
     // Ends a pause or one standstill, or corrects the address. Errors: busy if it has done so.
     Status tend(Location& site, const LinkStatus& status);
+    // Neither a failover nor a backup goes on while a log waits to be cut.
+    Status unblock_cuts(Location& site, const LinkStatus& status);
 
     // These return when the status shows the result.
     Status attach(const std::string& topic);

@@ -256,7 +256,14 @@ Status CutOverStage::reverse() {
     workload.is_mirror = true;
     workload.is_writing = true;
     x_sites.source().workload().is_writing = true;
-    return {};
+    // Its group may have gone on committing, and the next promotion would name that as a conflict.
+    return x_sites.eventually("the old group has the same offsets on both sides", [&]() -> Status {
+        for (const auto& [place, offset] :
+             TRY(x_sites.source().admin.offsets_of(old.site.group()))) {
+            TRY(old.admin.commit(old.site.group(), place, offset));
+        }
+        return {};
+    });
 }
 
 // Compaction can hide where two logs part, so only the other topics have an exact count.
