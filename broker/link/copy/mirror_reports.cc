@@ -126,6 +126,9 @@ TopicFacts MirrorReports::facts_of(const std::string& topic,
         facts.delete_retention_ms = java::parse_int64(retention->second).value_or(0);
     }
     facts.is_compacted = value_or(own, "cleanup.policy", "").contains("compact");
+    facts.has_old_broker = std::ranges::any_of(x_brokers, [](const auto& broker) {
+        return !broker.second.links.empty() && !broker.second.links.front().name.empty();
+    });
     facts.partitions.reserve(known.partitions.size());
     for (const auto& [index, state] : known.partitions) {
         facts.highest_epoch = std::max(facts.highest_epoch, state.leader_epoch);

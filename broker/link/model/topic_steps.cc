@@ -304,9 +304,10 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
     // After an earlier cut-over, the old floor still divides the copied records from the own ones.
     note_partitions(record, facts);
     if (!record.has_own_records()) {
-        record.epoch_floor = log::next_cut_over_epoch(
+        const std::int32_t least =
             std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) +
-            kEpochLead);
+            kEpochLead;
+        record.epoch_floor = facts.has_old_broker ? least : log::next_cut_over_epoch(least);
     }
     // A later attachment has to know of lost tombstones.
     std::erase_if(record.stops,

@@ -40,6 +40,7 @@ struct TopicFacts {
     std::int64_t now_millis = 0;
     std::int64_t delete_retention_ms = 0;
     bool is_compacted = false;
+    bool has_old_broker = false;  // it forgets producers only at a closing record
 
     // Whether every leader has done its part of the phase.
     bool is_done() const;

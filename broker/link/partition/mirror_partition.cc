@@ -442,7 +442,8 @@ void MirrorPartition::advance_phase(replica::Partition& partition) {
         noted->second.aborted != copy.aborted) {
         return;  // the controller has to list these transactions first
     }
-    for (const Bytes& batch : sealing_batches(copy, log.producers(), x_loop.wall_now().millis)) {
+    for (const Bytes& batch : sealing_batches(copy, log.log_end_offset(), x_record->epoch_floor,
+                                              log.producers(), x_loop.wall_now().millis)) {
         if (const log::AppendResult result = partition.append_seal(batch); !result.ok()) {
             x_problem = fmt::format("cannot end the copy: {}", result.message);
             return;

@@ -118,6 +118,7 @@ std::size_t MirrorSet::count_partitions(const std::string& link) const {
 
 kafka::ReportMirrorsResponse MirrorSet::report() {
     kafka::ReportMirrorsResponse response;
+    response.links.emplace_back();  // a nameless link says that no closing record is needed here
     for (const auto& [name, link] : x_links) {
         response.links.push_back({name, link.copied_bytes,
                                   !link.source           ? link.source.error().message

@@ -1,6 +1,7 @@
 #include "broker/link/partition/seal.h"
 
 #include <algorithm>
+#include <array>
 
 #include "lib/kafka/record.h"
 
@@ -20,7 +21,8 @@ CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
     return copy;
 }
 
-std::vector<Bytes> sealing_batches(const CutOver& copy, const log::ProducerState& producers,
+std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
+                                   std::int32_t epoch_floor, const log::ProducerState& producers,
                                    std::int64_t now_millis) {
     std::vector<Bytes> batches;
     for (const OpenTransaction& open : copy.aborted) {
@@ -32,6 +34,19 @@ std::vector<Bytes> sealing_batches(const CutOver& copy, const log::ProducerState
              .coordinator_epoch = kafka::CoordinatorEpoch(std::max(producer.coordinator_epoch, 0)),
              .commit = false,
              .timestamp = now_millis}));
+    }
+    const auto is_copied = [&](const auto& entry) {
+        const auto& known = entry.second.batches;
+        return known.empty() ? log_end == copy.offset : known.back().last_offset < copy.offset;
+    };
+    if (log::cut_over_of(epoch_floor) == 0 &&
+        std::ranges::any_of(producers.producers(), is_copied)) {
+        // The key has a version and the type that KIP-1279 proposes. The value has a version.
+        constexpr std::array kKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{7}};
+        const BytesView key(kKey);
+        kafka::RecordBatchBuilder builder({.control = true});
+        builder.add({.timestamp = now_millis, .key = key, .value = key.first(2)});
+        batches.push_back(builder.build());
     }
     return batches;
 }

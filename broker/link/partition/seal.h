@@ -14,8 +14,10 @@ namespace millrace::broker::mirror {
 CutOver end_of_copy(const log::LeaderEpochs& epochs, std::int64_t log_end,
                     const log::ProducerState& producers, std::int32_t epoch_floor);
 
-// The markers that abort those transactions.
-std::vector<Bytes> sealing_batches(const CutOver& copy, const log::ProducerState& producers,
+// The markers that abort those transactions. During the upgrade to 0.6 the floor is not the epoch of
+// a cut-over, and a closing record then removes the copied producers, if there are any.
+std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
+                                   std::int32_t epoch_floor, const log::ProducerState& producers,
                                    std::int64_t now_millis);
 
 }  // namespace millrace::broker::mirror

@@ -36,7 +36,9 @@ struct Sealed {
         end = header.next_offset();
     }
     CutOver copy() const { return end_of_copy(epochs, end, producers, kSealedFloor); }
-    std::vector<Bytes> missing() const { return sealing_batches(copy(), producers, 1000); }
+    std::vector<Bytes> missing(std::int32_t floor = kSealedFloor) const {
+        return sealing_batches(copy(), end, floor, producers, 1000);
+    }
 
     log::LeaderEpochs epochs;
     log::ProducerState producers;
@@ -84,7 +86,7 @@ TEST_CASE("Neither a restore nor a flipped bit looks like a cut-over") {
 }
 
 TEST_CASE("The closing record of an earlier release resets the producers, also during a repair") {
-    const auto closing = log::parse_batch_header(batch_at(5, 1, 20'000, {.control = true})).value();
+    const auto closing = log::parse_batch_header(Sealed().missing(20'000).at(1)).value();
     Sealed mirror;
     mirror.producers.apply(closing, std::nullopt);
     REQUIRE(mirror.producers.find(0) == nullptr);
