@@ -252,13 +252,15 @@ def too_few_replicas(sites):
 def large_copy_back(sites):
     east, west, link = sites.begin(partitions=3)
     east.create("strict", 1, {"max.message.bytes": "30000"})
+    east.create("canary")
     follow(link)
+    link.run("detach", "--topics", "canary")
     link.run("promote")
     places = west.places("t", "strict")
     for number in range(100):
         for place in places:
             west.write(place, f"{number} " + "x" * 17_000)
-    link.run("copy-back")
+    checks.check("a detached topic is named and left out", "canary was detached" in link.run("copy-back"))
     checks.check("all records are back, also where batches must stay small", all(east.records(at) == west.records(at) for at in places))
     checks.check("elsewhere they take few requests", len(east.batches("t-1")) < 20)
 
