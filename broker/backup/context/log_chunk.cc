@@ -9,8 +9,7 @@ namespace millrace::broker::backup {
 namespace {
 
 Result<bool> has_other_batch_before(log::LogView& view, const ChunkRequest& request) {
-    if (!request.last_crc || request.may_be_compacted ||
-        request.offset <= view.segments().begin()->first) {
+    if (!request.last_crc || request.offset <= view.segments().begin()->first) {
         return false;
     }
     const log::ReadResult read = TRY(view.read({.offset = request.offset - 1,
@@ -23,7 +22,11 @@ Result<bool> has_other_batch_before(log::LogView& view, const ChunkRequest& requ
     const auto header = TRY(log::BatchCursor(read.file, read.position, read.position + read.size,
                                              log::kBatchHeaderBytes)
                                 .next_intact());
-    return header && header->crc != *request.last_crc;
+    // Compaction changes a checksum only by removing records, or by noting when tombstones expire.
+    return header && header->crc != *request.last_crc &&
+           (!request.may_be_compacted ||
+            (header->magic >= 2 && header->record_count - 1 == header->last_offset_delta &&
+             (header->attributes & log::kDeleteHorizonBit) == 0));
 }
 
 // Sets the end of the chunk. A gap at the end of a segment means that the next file is missing.

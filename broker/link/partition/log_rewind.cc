@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/log/format/compaction_watch.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
 
@@ -171,6 +172,8 @@ void LogRewind::save_piece(log::PartitionLog& log) {
 }
 
 void LogRewind::cut(log::PartitionLog& log) {
+    // A backup finds the new records by their checksums, so it has to read them before the cleaner.
+    log.compactions().limit.end_offset = std::min(log.compactions().limit.end_offset, x_new_end);
     log.truncate_to(x_new_end, x_life.guard([this, end = log.log_end_offset()](const Status& done) {
         if (done && x_new_end < end) {
             x_replicas.surroundings().events.emit(
