@@ -56,13 +56,14 @@ struct LinkSetup::Trial {
     TopicChoice choice = {};                                  // only what the request changes
     std::vector<std::string> failures = {};                   // of comparisons
     std::string note = {};
+    bool takes_all = sets_aside();  // also the topics that were in the way before an update
 
     bool is(kafka::LinkAction action) const { return request.action == std::to_underlying(action); }
     bool sets_aside() const {
         return request.remedy == std::to_underlying(kafka::LinkRemedy::set_aside_tail);
     }
     bool attaches() const {
-        return sets_aside() || link.settings.is_reverse || is(kafka::LinkAction::attach);
+        return takes_all || link.settings.is_reverse || is(kafka::LinkAction::attach);
     }
     bool may_attach(const std::string& topic) const {
         return attaches() || recalled.contains(topic);
@@ -72,7 +73,7 @@ struct LinkSetup::Trial {
     }
     // An update is not refused for a topic that was in the way before it.
     bool concerns(const std::string& topic) const {
-        const bool was_asked = old_settings && old_settings->takes_topic(topic) && !sets_aside() &&
+        const bool was_asked = old_settings && old_settings->takes_topic(topic) && !takes_all &&
                                (old_settings->is_reverse || !link.settings.is_reverse);
         return recalled.contains(topic) || (!was_asked && !is(kafka::LinkAction::attach));
     }
@@ -204,6 +205,12 @@ Job<> LinkSetup::ask_source(Trial& trial) const {
     const auto links = CO_TRY(co_await ask_source_links(*link.source, trial.attaches()));
     CO_TRY(choose(trial, links));
     CO_TRY(co_await compare_topics(link, trial.choice.existing));
+    // The refusal has to count all that the same command would cut with --set-aside-tail.
+    if (trial.old_settings && !describe_tails(trial.choice.existing).empty() &&
+        !std::exchange(trial.takes_all, true)) {
+        CO_TRY(choose(trial, links));
+        CO_TRY(co_await compare_topics(link, trial.choice.existing));
+    }
     CO_TRY(judge_topics(trial));
     CO_TRY(judge_source(trial, links));
     CO_TRY(co_await jobs::next_turn(x_controls.runtime.loop));  // a broker's client may be calling
