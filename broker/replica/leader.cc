@@ -43,11 +43,14 @@ void Leader::begin(const Leadership& leadership, std::int64_t log_end, std::int6
             follower.caught_up = now;
         }
     }
+    // A leader that begins anew within its epoch still gets the answer to its proposal.
+    const auto undecided = x_leader_epoch == leadership.leader_epoch ? x_proposed : std::nullopt;
     x_leader_epoch = leadership.leader_epoch;
     x_epoch_start = log_end;
     x_high_watermark = high_watermark;
     x_refused_at.reset();
     isr_changed(leadership);
+    x_proposed = undecided;
 }
 
 void Leader::isr_changed(const Leadership& leadership) {
@@ -59,7 +62,6 @@ void Leader::isr_changed(const Leadership& leadership) {
 std::vector<Leader::Done> Leader::resign(ErrorCode why) {
     x_followers.clear();
     x_isr.clear();
-    x_proposed.reset();
     std::vector<Done> done;
     for (std::deque<Waiting>* queue : {&x_for_leader, &x_for_all}) {
         for (Waiting& waiting : std::exchange(*queue, {})) {
@@ -111,7 +113,7 @@ void Leader::fetched(std::int32_t id, std::int64_t offset, std::int64_t log_end,
 }
 
 void Leader::answered(const IsrProposal& asked, const IsrAnswer& answer, Instant now) {
-    if (!x_proposed || asked.leader_epoch != x_leader_epoch ||
+    if (!x_proposed || x_isr.empty() || asked.leader_epoch != x_leader_epoch ||
         asked.partition_epoch != x_partition_epoch) {
         return;
     }
@@ -152,7 +154,7 @@ Leader::Decision Leader::decide(std::int64_t log_end, const Limits& limits, Inst
     if (is_under_min(limits)) {
         release(x_for_all, INT64_MAX, ErrorCode::not_enough_replicas_after_append);
     }
-    if (x_proposed && !std::exchange(x_proposed->is_sent, true)) {
+    if (x_proposed && !x_isr.empty() && !std::exchange(x_proposed->is_sent, true)) {
         decision.proposal = {x_leader_epoch, x_partition_epoch, x_proposed->isr};
     }
     return decision;

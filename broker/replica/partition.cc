@@ -75,6 +75,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
         }
         x_leader.begin(leadership, x_log.log_end_offset(), x_log.high_watermark(),
                        x_around.loop.now());
+        x_leader.isr_changed(leadership);  // no earlier proposal counts
         // Nothing is committed before it is stored: another leader epoch may begin while the last appends are being synced.
         store_soon();
     }

@@ -259,6 +259,16 @@ TEST_CASE("all who wait are told when another broker leads") {
     REQUIRE(world.leader.invariants() == std::nullopt);
 }
 
+TEST_CASE("a leader that begins anew within its epoch takes the answer to its proposal") {
+    World world({1, 2}, {1, 2, 3});
+    const auto proposal = world.fetch(3, 0);
+    REQUIRE(proposal);
+    REQUIRE(world.leader.resign(ErrorCode::not_leader_or_follower).empty());
+    world.leader.begin(world.state, 0, 0, world.now);
+    world.accept(*proposal);
+    REQUIRE(world.leader.isr() == Ids{1, 2, 3});
+}
+
 TEST_CASE("a dead broker that had caught up does not hold the high watermark") {
     World world({1, 2}, {1, 2, 3});
     world.fetch(2, 0);
