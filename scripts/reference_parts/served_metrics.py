@@ -27,6 +27,7 @@ RARE_LABELS: dict[str, set[str]] = {
     "millrace_backup_restorable_from_timestamp_seconds": set(),
     "millrace_backup_restorable_until_timestamp_seconds": set(),
     "millrace_backup_verified_timestamp_seconds": set(),
+    "millrace_broker_link_topic_late_records": {"link", "topic", "state"},
     "millrace_backup_restore_done_bytes": {"restore", "topic"},
     "millrace_backup_restore_size_bytes": {"restore", "topic"},
     "millrace_backup_restore_state": {"restore", "state", "topic"},

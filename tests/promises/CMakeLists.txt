@@ -8,7 +8,7 @@ add_test(NAME promises/aged_data COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(promises/aged_data PROPERTIES TIMEOUT 300)
 millrace_suite(interop:aged promises/aged_data)
 # They build earlier releases, in the same directory.
-foreach(script journal_marks feature_marks link_marks tier_marks backup_marks backup_rollback dead_letter_marks)
+foreach(script journal_marks feature_marks link_marks link_upgrade tier_marks backup_marks backup_rollback dead_letter_marks)
   add_test(NAME promises/${script} COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py $<TARGET_FILE_DIR:millrace>)
   set_tests_properties(promises/${script} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1800 RESOURCE_LOCK earlier_releases)
   millrace_suite(proof:releases promises/${script})
