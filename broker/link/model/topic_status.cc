@@ -125,7 +125,7 @@ std::string describe_stop(const std::string& link, const std::string& topic,
         case StopCause::diverged:
             return fmt::format(
                 "The source has diverged: it no longer has the offsets {} to {} as they were copied, "
-                "as after an unclean election. To set them aside and go on, run `{} "
+                "as after an unclean election. To set their whole batches aside and go on, run `{} "
                 "--set-aside-tail`. {}",
                 stop.first, stop.end - 1, resume, whole);
         case StopCause::records_differ:

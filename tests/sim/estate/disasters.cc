@@ -148,18 +148,31 @@ Status Disasters::restore_from_backup() {
     return take_into_service(site);
 }
 
-// Restarts give the original, and so its mirrors, later leader epochs than the copy has.
+// Restarts give the original, and so its mirrors, later leader epochs than the copy has. While the
+// store is down, nothing makes the copy raise its own.
 Status Disasters::restore_all_volumes() {
     TRY(x_estate.calm_down());
     Location& site = hit_any_site("old volumes");
+    const bool is_store_down = &site == &x_estate.primary() && x_random.chance(0.5);
     const Instant copied = x_world.now();
     Cluster& copy = copy_volumes(site);
-    for (std::uint64_t restarts = x_random.below(3); restarts > 0; --restarts) {
-        x_harm.restart(site->site.broker(site->any_broker()));
+    for (std::uint64_t left = is_store_down ? 4 : x_random.below(2); left > 0; --left) {
+        const std::string broker = site->site.broker(site->any_broker());
+        x_world.crash(broker, CrashKind::process);
+        x_world.start(broker);
         TRY(site->heal());
     }
     work_for(2s);
+    if (is_store_down) {
+        TRY(x_estate.write(site, {link::kEvents, 0}, 1));
+        TRY(x_operator.converge());
+    }
     replace(site, copy, copied, true);
+    if (is_store_down) {
+        x_estate.shared.end_faults(copy.site);
+        x_estate.shared.take_store_down();
+        x_world.run_for(20s);
+    }
     TRY(copy.heal());
     TRY(take_into_service(site));
     return await_cut(site);

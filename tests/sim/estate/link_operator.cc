@@ -38,6 +38,11 @@ std::string source_of(const LinkStatus& status) {
 }
 
 void release_tail(Location& site, const Place& place, std::int64_t from, const std::string& text) {
+    for (const auto& [base, bytes] : site.logs[place].batches) {
+        if (text.contains("whole batches") && from < link::view_of(bytes).next_offset().value()) {
+            from = std::min(from, base);
+        }
+    }
     const bool is_whole = place.topic == link::kTable && text.contains("as a whole");
     site.holdings.release(place, is_whole ? 0 : from);
     site->site.replica_checks().expect_rewind(place.topic);
