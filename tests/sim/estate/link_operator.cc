@@ -160,6 +160,7 @@ Status LinkOperator::release_announced(Location& site, const Standstill& stop, L
 Status LinkOperator::obey(Location& site, const std::string& command,
                           const std::vector<Standstill>& all, const std::string& text) {
     if (command == kEndTiering) {
+        TRY(site->follow_advice());  // a backup that waits for a command stops the tiering too
         return site->admin.set_topic_setting(link::kLedger, "remote.storage.enable", "false");
     }
     if (command == kResetOffsets) {
