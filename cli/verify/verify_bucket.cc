@@ -93,7 +93,8 @@ Result<std::optional<bucket::ObjectName>> RemoteCheck::find_latest() {
     };
     const std::string prefix = bucket::kind_prefix(x_prefix, bucket::ObjectKind::manifest);
     jobs::Jobs jobs;
-    TRY(x_runner.await<Status>([&](auto done) { jobs.start(x_store.visit(prefix, note), done); }));
+    TRY(x_runner.await<Status>(
+        [&](auto done) { jobs.start(x_store.visit(prefix, note), std::move(done)); }));
     return latest;
 }
 

@@ -15,6 +15,17 @@ constexpr std::size_t kMissedMax = 16;  // topics that are watched at one time
 // The client that waits for a check has a time-out of its own.
 constexpr Duration kCheckTimeMax = 15s;
 
+kafka::CommitLinkOffsetsRequest::Limit group_limit_of(const MirrorTopic& topic, std::int32_t index,
+                                                      std::int64_t end) {
+    const bool is_cut = topic.record->phase == Phase::rewinding;
+    return {topic.name,
+            index,
+            end,
+            is_cut,
+            is_cut && topic.record->resumes == 0,
+            topic.record->phase == Phase::promoted ? topic.record->promoted_at : -1};
+}
+
 }  // namespace
 
 LinkRunner::LinkRunner(const Controls& controls, std::string name, LinkRecord record,
@@ -132,11 +143,8 @@ bool LinkRunner::step() {
         }
         if (const auto ends = group_limits(*topic.record, facts)) {
             endings.push_back({topic, after_group_limits(*topic.record, facts)});
-            const bool is_cut = topic.record->phase == Phase::rewinding;
             for (const auto& [index, end] : *ends) {
-                limits.push_back({topic.name, index, end, is_cut,
-                                  is_cut && topic.record->resumes == 0,
-                                  is_promoted ? topic.record->promoted_at : -1});
+                limits.push_back(group_limit_of(topic, index, end));
             }
         } else if (const NextRecord next = next_record(topic, facts)) {
             write(topic, *next);

@@ -103,7 +103,7 @@ OpenedIdentity open_aws_identity(const runtime::Runtime& runtime, const Config& 
     if (!routes) {
         return fail(object_store::named_below(prefix, routes.error()));
     }
-    const auto identity = std::make_shared<AwsIdentity>(hosts, prefix, std::move(*routes));
+    auto identity = std::make_shared<AwsIdentity>(hosts, prefix, std::move(*routes));
     identity->keys.emplace(runtime, *identity->routes.to_credentials,
                            runtime.disk.new_group("link-aws", 1), read->credentials);
     return identity;

@@ -11,7 +11,7 @@ using namespace millrace::broker::log::testing;
 namespace {
 
 struct Directory : World {
-    explicit Directory(LogConfig with = {}) : config(with) { start(); }
+    explicit Directory(LogConfig with = {}) : config(std::move(with)) { start(); }
     void start() {
         directory.reset();
         LogDirectoryOptions options;
