@@ -111,6 +111,7 @@ add_test(NAME sim/bucket_accidents_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
 # In this seed lost records are deleted between the instant of a cut and its upload.
 add_test(NAME sim/bucket_loss_within_cut COMMAND sim_test --backup accidents --seed 761970591)
+add_test(NAME sim/bucket_check_of_partial_cut COMMAND sim_test --backup accidents --seed 915230313)
 # All features, all accidents, and commands in any order. The part estate of make proof runs 500 new seeds.
 set(estate --estate commands --accidents all)
 millrace_short_world(estate 4 ${estate})

@@ -136,7 +136,10 @@ Job<> BackupCheck::check() {
     }
     x_passed_at = began;
     x_verified_at_ms = began_ms;
-    x_all_read_at_ms = report.ends_pass ? x_pass_began_ms : x_all_read_at_ms;
+    // A partial cut may lack old tiered segments that the next whole one needs.
+    if (report.ends_pass && newest->name.is_whole) {
+        x_all_read_at_ms = x_pass_began_ms;
+    }
     note_window(report);
     if (const auto pins = co_await x_backup.list_pins()) {
         x_has_twin = std::ranges::count(*pins, kTwinOwner, &archive::Pin::owner) > 0;
