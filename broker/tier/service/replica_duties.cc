@@ -36,8 +36,9 @@ bool ReplicaDuties::is_urgent(const log::PartitionLog& log) const {
            (!log.config().is_tiered() && (!x_has_left || log::is_marked_as_tiered(log)));
 }
 
-Job<> ReplicaDuties::pass() {
+Job<> ReplicaDuties::pass(std::int64_t uploaded) {
     x_has_more_to_drop = false;
+    x_drop_goal = CO_TRY(x_catalog.log())->local_start_offset() + uploaded;
     if (const auto wanted = std::exchange(x_wanted_start, std::nullopt)) {
         Counters& counters = x_catalog.counters();
         const Status started = co_await start_from_bucket(*wanted);
@@ -163,7 +164,8 @@ Job<> ReplicaDuties::apply_local_retention() {
 }
 
 // Each step is short, so little time passes between the look at an object and the drop. The pass ends
-// after a while, because the uploads of a leader wait for it.
+// after a while, because the uploads of a leader wait for it. It first drops as much as was uploaded,
+// or the disk of a busy leader would fall ever further behind.
 Job<> ReplicaDuties::drop_secured() {
     constexpr std::size_t kSmallSegmentsAtOnce = 8;
     const Instant deadline = x_catalog.context().now() + kReliefInterval;
@@ -188,7 +190,7 @@ Job<> ReplicaDuties::drop_secured() {
             !CO_TRY(log::drop_uploaded(*log, secured.end)) || !secured.problem) {
             co_return secured.problem;
         }
-        x_has_more_to_drop = x_catalog.context().now() >= deadline;
+        x_has_more_to_drop = x_catalog.context().now() >= deadline && secured.end >= x_drop_goal;
         if (x_has_more_to_drop) {
             break;
         }

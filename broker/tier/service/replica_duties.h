@@ -22,7 +22,8 @@ class ReplicaDuties {
     void want_start(std::int64_t leader_start, std::int64_t leader_local_start);
     // Whether a pass has something to do that should not wait for the next interval.
     bool is_urgent(const log::PartitionLog& log) const;
-    Job<> pass();
+    // A leader says how many offsets it has uploaded since the last pass.
+    Job<> pass(std::int64_t uploaded);
     // Takes the start of the log from the head, if missing files have hidden it. It comes before
     // the duties of a leader, which would delete what lies below the start.
     Job<> settle_start();
@@ -54,6 +55,7 @@ class ReplicaDuties {
     Instant x_next_roll{};  // old timestamps would otherwise close a segment in every pass
     Instant x_next_repair{};
     Condemnation x_given_up;  // the remote part, by remote.log.delete.on.disable
+    std::int64_t x_drop_goal = 0;
     bool x_is_doubted = false;
     bool x_has_more_to_drop = false;
     bool x_has_left = false;  // the head has been told so, or there is none

@@ -62,6 +62,7 @@ void TieredPartition::tick() {
 Job<> TieredPartition::pass() {
     CO_TRY(co_await x_replica.settle_start());
     Status led;
+    const auto before = figures();
     const log::PartitionLog& log = *CO_TRY(x_catalog.log());
     const bool lacks_level = log.config().is_tiered() && !x_catalog.context().may_tier();
     if (x_leader && lacks_level && !log.has_remote_part() &&
@@ -70,7 +71,8 @@ Job<> TieredPartition::pass() {
     } else if (x_leader) {
         led = co_await x_leader->pass();
     }
-    const Status kept = co_await x_replica.pass();
+    const std::int64_t uploaded = before ? figures().value_or(*before).end - before->end : 0;
+    const Status kept = co_await x_replica.pass(uploaded);
     co_return led || (!kept && led.error().code == Errc::conflict) ? kept : led;
 }
 
