@@ -184,8 +184,9 @@ Job<> LeaderDuties::follow_log() {
         unusable && !is_new) {
         agreed = std::min(agreed, std::max(*unusable, log.local_start_offset()));
     }
-    // Earlier leaders have deleted what lies below the start of the lineage.
-    std::int64_t start = best.empty() || agreed <= best.start
+    // Earlier leaders have deleted what lies below the start of the lineage. They may have been those
+    // of a clone, so a hold keeps what the disk has.
+    std::int64_t start = best.empty() || agreed <= best.start || log.config().is_retention_held
                              ? std::min(best.start, log.local_start_offset())
                              : best.start;
     const std::int64_t expired =

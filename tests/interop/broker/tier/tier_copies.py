@@ -173,6 +173,23 @@ def clone_of_stopped_original(rig):
     site.start().assert_whole(place)
 
 
+def clone_in_the_same_place(rig):
+    """Nothing tells such a clone from a restart, so it deletes objects. Its order must not reach the original's disk too."""
+    site, store, place = filled(rig, settings=KEPT)
+    copy_disks(site, site.folder, rig.folder / "original")
+    site.start().trim(place, start := remote_segments(store, site.prefix(place))[-2][0])
+    wait(lambda: len(remote_segments(store, site.prefix(place))) == 2, "the objects below the start go")
+    copy_disks(site, rig.folder / "original", site.folder)
+    for run in "returns", "restarts":
+        site.restart()
+        site.fill(place, 2)
+        await_uploads(site, place)
+        rig.checks.equal(f"the original keeps its records when it {run}", site.offset(place, EARLIEST), 0)
+    site.assert_whole(place)
+    end_hold(site)
+    wait(lambda: site.offset(place, EARLIEST) == start, "the deletion counts when the hold ends")
+
+
 def lost_files(rig, is_interrupted=False):
     for patterns in (["millrace-tiered"], ["millrace-*"], ["millrace-tiered", "leader-epoch-*"], ["millrace-*", "leader-epoch-*"]):
         site, _, place = filled(rig)
@@ -387,7 +404,7 @@ def lost_page(rig):
 PARTS = [restored_disks, restored_epochs, restored_without_store, restored_and_expired, clone, clone_starts_first, lost_files,
          removed_segments, new_disk_without_settings, only_behind, spoiled_objects, large_object, found_by_listing, only_on_follower,
          partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering,
-         clone_of_stopped_original, lost_files_and_restart, lost_page]
+         clone_of_stopped_original, lost_files_and_restart, lost_page, clone_in_the_same_place]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_copies", PARTS, sys.argv[1], sys.argv[2:]))
