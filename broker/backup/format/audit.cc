@@ -78,6 +78,14 @@ std::vector<CutName> whole_cuts_after(CutNames cuts, std::int64_t number) {
     return whole;
 }
 
+// Nothing reads the tiered segments that such a cut lacks, so the pass waits.
+bool lacks_uploads(const Cut& cut) {
+    const auto lags = [](const auto& image) { return image->uploaded_end < image->end_offset; };
+    return std::ranges::any_of(cut.topics, [&](const auto& topic) {
+        return std::ranges::any_of(topic.second->partitions, lags);
+    });
+}
+
 Findings only_fault(std::string fault) {
     return {.count = 1, .faults = {std::move(fault)}};
 }
@@ -92,14 +100,14 @@ void Audit::suspect(const std::set<ObjectId>& objects) {
 }
 
 // The window is read after the listing, so a kept cut that is absent has not been collected.
-Job<> Audit::take_inventory(CutName newest, std::uint64_t budget) {
+Job<> Audit::take_inventory(const Cut& newest, std::uint64_t budget) {
     const auto inventory = std::make_shared<Inventory>();
     x_cuts.clear();
     CO_TRY(co_await x_backup.store().visit(
         bucket::cluster_prefix(x_backup.cluster_id()), [&](const object_store::Object& object) {
             inventory->add(x_backup.keys(), object);
             const auto name = CutName::parse(last_part(object.key));
-            if (name && *name <= newest && x_backup.keys().cut(*name) == object.key) {
+            if (name && *name <= newest.name && x_backup.keys().cut(*name) == object.key) {
                 x_cuts.push_back(*name);
             }
         }));
@@ -113,6 +121,9 @@ Job<> Audit::take_inventory(CutName newest, std::uint64_t budget) {
             return Result<Inventory::Sample>(inventory->choose(*before, place, budget));
         });
     x_sample = CO_TRY(co_await choosing);
+    if (lacks_uploads(newest)) {
+        inventory->repeat_choice();
+    }
     x_present = inventory;
     x_first = CO_TRY(co_await x_backup.window()).first;
     x_purged = CO_TRY(co_await x_backup.list_purged());
@@ -216,7 +227,7 @@ Job<std::int64_t> Audit::find_last_damage(Findings& findings) {
 Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
     const std::int64_t number = newest->name.number;
     const std::size_t suspect_count = x_suspects.size();
-    CO_TRY(co_await take_inventory(newest->name, budget));
+    CO_TRY(co_await take_inventory(*newest, budget));
     begin_check();
     AuditReport report;
     report.earlier = CO_TRY(co_await check_chain(newest->name));
@@ -235,8 +246,10 @@ Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
     }
     if (report.earlier.count == 0) {
         x_damaged_cut = CO_TRY(co_await find_last_damage(report.earlier));
-        report.ends_pass = !x_sample.reached;
-        x_place = x_sample.reached;
+        if (!lacks_uploads(*newest)) {
+            report.ends_pass = !x_sample.reached;
+            x_place = x_sample.reached;
+        }
     }
     if (x_damaged_cut < 0 && x_suspects.size() == suspect_count) {
         x_suspects.clear();

@@ -34,7 +34,7 @@ class Audit {
     std::size_t object_count() const { return x_present->size(); }
 
  private:
-    Job<> take_inventory(CutName newest, std::uint64_t budget);
+    Job<> take_inventory(const Cut& newest, std::uint64_t budget);
     void begin_check();
     Job<Findings> check_chain(CutName last);
     Job<> check_newest(const Cut& newest, AuditReport& report);

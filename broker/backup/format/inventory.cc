@@ -31,6 +31,8 @@ bool Inventory::trusts(std::string_view key, std::uint64_t size) const {
 void Inventory::compare(const Inventory& before, Sample& sample) {
     for (Entry& entry : x_entries) {
         const Entry* was = before.find(entry.key);
+        entry.is_chosen |=
+            before.x_repeats_choice && was != nullptr && was->is_chosen && was->birth < 0;
         if (was == nullptr ? entry.is_metadata
                            : was->version != entry.version || was->size != entry.size) {
             entry.is_chosen = true;

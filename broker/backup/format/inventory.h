@@ -29,6 +29,8 @@ class Inventory {
     void add(const Keys& keys, const object_store::Object& object);
     // Follows the last add. It chooses all objects that have changed, and the next ones of the pass.
     Sample choose(const Inventory& before, std::optional<Place> place, std::uint64_t budget);
+    // The cut may lack tiered objects that later ones need, so those that are chosen now stay so.
+    void repeat_choice() { x_repeats_choice = true; }
     // Whether the object is listed with at least this size, and was not chosen.
     bool trusts(std::string_view key, std::uint64_t size) const;
     std::size_t size() const { return x_entries.size(); }
@@ -50,6 +52,7 @@ class Inventory {
     void compare(const Inventory& before, Sample& sample);
 
     std::vector<Entry> x_entries;  // sorted by key after the choice
+    bool x_repeats_choice = false;
 };
 
 }  // namespace millrace::broker::archive

@@ -73,7 +73,13 @@ Duration BackupCheck::period() const {
     return pause() + std::max(pause(), kCheckAllowanceMin) + 2 * x_took;
 }
 
+// A partial cut vouches for no whole one, which needs objects that it lacks.
+bool BackupCheck::is_whole_cut_unchecked() const {
+    return x_has_passed_partial && !has_damage() && x_chain.last()->name.is_whole;
+}
+
 void BackupCheck::round_ended() {
+    x_awaits_round |= x_due && x_failure.empty() && is_whole_cut_unchecked();
     x_awaits_round |= x_chain.take_loss() && !has_damage();
     if (x_chain.last() != nullptr && std::exchange(x_awaits_round, false)) {
         x_due = x_context.broker.loop().now();
@@ -98,7 +104,8 @@ Job<> BackupCheck::keep_checking() {
         if (checked || checked.error().code != Errc::conflict) {
             x_failure = checked ? "" : "the backup cannot be verified: " + checked.error().message;
         }
-        x_due = x_due.value_or(loop.now() + (checked ? pause() : pause() / kCheckRetriesPerPause));
+        const Duration rest = is_whole_cut_unchecked() ? Duration() : pause();
+        x_due = x_due.value_or(loop.now() + (checked ? rest : pause() / kCheckRetriesPerPause));
     }
 }
 
@@ -136,8 +143,8 @@ Job<> BackupCheck::check() {
     }
     x_passed_at = began;
     x_verified_at_ms = began_ms;
-    // A partial cut may lack old tiered segments that the next whole one needs.
-    if (report.ends_pass && newest->name.is_whole) {
+    x_has_passed_partial = !newest->name.is_whole;
+    if (report.ends_pass) {
         x_all_read_at_ms = x_pass_began_ms;
     }
     note_window(report);
@@ -210,7 +217,7 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
         out.problem = problem();
     }
     out.is_unrestorable = has_damage();
-    out.verified_at_ms = x_verified_at_ms;
+    out.verified_at_ms = is_whole_cut_unchecked() ? -1 : x_verified_at_ms;
     out.all_read_at_ms = x_all_read_at_ms;
     out.check_period_ms = to_millis(period());
     // Each check reads at least one object, and a new object waits for the next pass.

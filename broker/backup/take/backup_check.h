@@ -12,7 +12,8 @@ class BackupCheck {
     using Mend = std::function<void(const std::set<archive::ObjectId>&)>;
     BackupCheck(ControlContext& context, archive::Backup backup, CutChain& chain, Mend mend);
 
-    // The first check follows the first round of cuts, and so does one after each mending.
+    // The first check follows the first round of cuts, and so does one after each mending, and one
+    // when the cuts are whole again.
     void round_ended();
     // The command verify has found these objects damaged.
     void suspect(const std::set<archive::ObjectId>& objects);
@@ -25,6 +26,7 @@ class BackupCheck {
     Job<> check();
     void note_damage(const archive::Cut& newest, const archive::AuditReport& report);
     void note_window(const archive::AuditReport& report);
+    bool is_whole_cut_unchecked() const;
     Duration pause() const;
     std::string problem() const;
     Duration period() const;
@@ -47,6 +49,7 @@ class BackupCheck {
     std::string x_damage;   // of the newest cut
     std::string x_failure;  // of the last check
     std::string x_window_loss;
+    bool x_has_passed_partial = false;  // the last cut that passed lacks partitions
     bool x_lacks_key = false;
     bool x_has_twin = false;
     jobs::Signal x_wake{x_context.broker.loop()};

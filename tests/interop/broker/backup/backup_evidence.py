@@ -14,6 +14,7 @@ import sys
 from harness.clients.aged_router import Fault
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
+from harness.servers.backup_window import SHORT_WINDOW
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
@@ -120,6 +121,29 @@ def tiered_loss(rig):
         rot(file)
     backups.wait(lambda found: found["is_unrestorable"] or found["missed_count"], "the status fails")
     rig.passed("what no disk has any more fails the status")
+
+
+def whole_again(rig):
+    """A segment is altered while no cut of the window names it. Each check reads only one object in turn."""
+    def settled(found):
+        is_green = not found["problem"] and not found["missed_count"] and found["verified_at_ms"] > 0
+        return (is_green or found["is_unrestorable"]) and found
+
+    store, site, backups = begin(rig, settings=[*SHORT_WINDOW, "millrace.backup.check.bytes=0"])
+    site.fill(place := site.create("events", settings=TIERED), 5)
+    site.await_remote(place)
+    backups.await_cut()
+    (_, lost), (start, altered), *_ = remote_segments(store, site.prefix(place))
+    (store.folder / lost).unlink()
+    site.restart()
+    backups.wait(lambda found: "left the disk" in str(found["missed"]) and not found["last_cut"]["is_whole"], "the cuts are partial")
+    backups.wait(lambda found: found["verified_at_ms"] > 0 and not (found["warnings"] or found["problem"]), "the damaged cuts expire")
+    flip(store.folder / altered, 100)
+    began = now_millis()
+    backups.wait(lambda found: found["verified_at_ms"] > began, "a partial cut passes its check")
+    site.trim(place, start)
+    found = backups.wait(settled, "the status judges the whole cut")
+    rig.checks.check("the status is never green over the altered segment", altered in found["problem"], found)
 
 
 def taken_for_lost(rig):
@@ -329,7 +353,7 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering]
+         empty_disk_with_tiering, whole_again]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

@@ -62,6 +62,24 @@ TEST_CASE_METHOD(ListedBucket, "Objects that change or vanish do not wait for th
     REQUIRE(!inventory.trusts(pack(4), 101));
 }
 
+TEST_CASE_METHOD(ListedBucket, "A changed segment stays suspect while the cuts may lack it") {
+    const std::string segment = "cluster/0/topics/id/0/segments/first";
+    objects.push_back({segment, 100, "first"});
+    add_packs(1, 9);
+    check(0);
+    REQUIRE(inventory.trusts(segment, 100));
+    objects[0].version = "second";
+    check(0);
+    for (int partial_cuts = 0; partial_cuts < 2; ++partial_cuts) {
+        inventory.repeat_choice();
+        check(0);
+        REQUIRE(!inventory.trusts(segment, 100));
+        REQUIRE(inventory.trusts(pack(8), 100));
+    }
+    check(0);
+    REQUIRE(inventory.trusts(segment, 100));
+}
+
 TEST_CASE("Brokers may differ in their keys only if one knows the other's as a former key") {
     Fingerprints brokers;
     brokers[1] = {"old"};
