@@ -27,7 +27,7 @@ Window move_window(const Window& before, CutNames cuts, std::int64_t first);
 // longer one is halved whenever the cuts that had it are gone.
 void note_window(kafka::CutHeader& header, std::int64_t number, std::int64_t window_ms,
                  std::int64_t kept_from);
-// How long a cut stays after it has left the window.
+// How long a jump of the clock or a shorter window deletes nothing.
 Duration deletion_delay(std::int64_t longest_window_ms);
 
 // A cut that this cluster cannot have written.

@@ -79,7 +79,9 @@ std::optional<std::int64_t> WindowKeeper::due_window_start() {
     const std::int64_t start = now->millis - x_context.broker.settings().retention_ms;
     x_pending = x_pending.value_or(Pending{start, loop.now()});
     x_pending->start_ms = std::min(x_pending->start_ms, start);
-    return x_condemnation.renew(start, loop.now(), delay());
+    // A cut goes as it leaves the window, if the clock and the setting have foretold that for the delay.
+    const auto earlier = x_condemnation.renew(start, loop.now(), delay());
+    return earlier ? std::optional(std::min(start, *earlier + to_millis(delay()))) : std::nullopt;
 }
 
 Job<> WindowKeeper::keep_collecting() {

@@ -1,4 +1,4 @@
-// Decides when cuts have been outside the window for long enough, runs the collector, and removes
+// Decides when cuts have left the window beyond doubt, runs the collector, and removes
 // this cluster's pins when they are no longer needed.
 #pragma once
 

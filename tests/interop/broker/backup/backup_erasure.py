@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from harness.faults.wall_clock import WallClock
-from harness.servers.backup_site import backed_up, restore_target
+from harness.servers.backup_site import backed_up, now_millis, restore_target
 from harness.servers.backup_window import QUIET_SECONDS, SHORT_WINDOW, WINDOW_SECONDS, alter_defaults, holding, write
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import SMALL_SEGMENTS, TIERED, Directory, wait
@@ -101,6 +101,20 @@ def restless_controller(rig):
     site.write(site.create("deleted"), PRIVATE)
     site.delete("deleted")
     rig.checks.check("the delay goes on under the next controller", holding(store, PRIVATE) and holds_within(restart_soon, 120))
+
+
+def end_of_the_window(rig):
+    """The delay of a quarter of the window runs before its end, and is not added."""
+    def age_of_oldest():
+        oldest = backups.listing(site.cluster_id())["oldest"]
+        age = now_millis() - oldest["time_ms"]
+        return oldest["number"] > first["number"] and age < 1.25 * window and age
+
+    window = 12_000
+    _, site, backups = start(rig, f"millrace.backup.retention.ms={window}")
+    first = backups.await_cut()
+    age = holds_within(age_of_oldest, EXPIRY_SECONDS, 0.2)
+    rig.checks.check("cuts go as they leave the window, and no earlier", age and age >= window, age)
 
 
 def deleted_topic_behind_a_full_cut(rig):
@@ -232,7 +246,7 @@ def own_backup(rig):
 
 
 PARTS = [compacted_value, deleted_records, offline_partition, restless_controller, mistyped_window, clock_ahead, purge_of_a_reused_name,
-         purge_across_a_new_beginning, running_cluster, lost_cluster, own_backup]
+         purge_across_a_new_beginning, running_cluster, lost_cluster, own_backup, end_of_the_window]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_erasure", PARTS, sys.argv[1], sys.argv[2:]))
