@@ -164,6 +164,13 @@ Job<std::vector<Pin>> Backup::list_pins() const {
     co_return pins;
 }
 
+Job<std::optional<CutName>> Backup::tiered_pin_of(std::string cluster_id) const {
+    auto pins = CO_TRY(co_await list_pins());
+    std::erase_if(pins, std::not_fn(&Pin::is_for_tiered));
+    const Pin* pin = find_by(pins, bucket::cluster_directory(cluster_id), &Pin::owner);
+    co_return pin == nullptr ? std::nullopt : std::optional(pin->cut);
+}
+
 Job<> Backup::write_pin(Pin pin) const {
     co_return co_await x_store->put(x_keys.pins() + pin.to_string(), {});
 }

@@ -60,6 +60,8 @@ class Backup {
     Job<> write_metadata(ObjectId id, Bytes sealed) const;
 
     Job<std::vector<Pin>> list_pins() const;
+    // The cut whose tiered segments that cluster pins. A failed restore may have left other pins.
+    Job<std::optional<CutName>> tiered_pin_of(std::string cluster_id) const;
     // Errors: also not_found, if the cut is condemned. The pin is then removed again.
     Job<> pin(Pin pin) const;
     Job<> write_pin(Pin pin) const;

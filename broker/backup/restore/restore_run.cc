@@ -221,11 +221,7 @@ Job<> RestoreRun::adopt(archive::PartitionId id, const bucket::Manifest& manifes
 Job<> pin_origin(archive::Backup origin, kafka::RestoreOrder order, std::string own_id) {
     archive::Pin own = pin_of(order, own_id, true);
     if (origin.cluster_id() != order.source) {
-        auto pins = CO_TRY(co_await origin.list_pins());
-        std::erase_if(pins, std::not_fn(&archive::Pin::is_for_tiered));
-        const auto* inherited =
-            find_by(pins, bucket::cluster_directory(order.source), &archive::Pin::owner);
-        own.cut = inherited == nullptr ? archive::CutName() : inherited->cut;
+        own.cut = CO_TRY(co_await origin.tiered_pin_of(order.source)).value_or(archive::CutName());
     }
     const auto cuts = CO_TRY(co_await origin.list_cuts(origin.keys().cuts_near(own.cut.number)));
     if (!std::ranges::binary_search(cuts, own.cut)) {

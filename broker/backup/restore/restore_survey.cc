@@ -260,11 +260,10 @@ Job<> RestoreSurvey::check_room(RestorePlan& plan) const {
     std::map<std::string, std::size_t> origins;
     const Adopter count = std::bind_front(note_adoption, std::ref(origins));
     const TieredBytes tiered = CO_TRY(co_await read_tiered(plan.lost, count));
-    const std::string owner = bucket::cluster_directory(x_order.source);
     for (const auto& [id, partitions] : origins) {
         const archive::Backup origin(x_backup.store(), id);
-        const auto pins = CO_TRY(co_await origin.list_pins());
-        if (id != x_order.source && std::ranges::count(pins, owner, &archive::Pin::owner) == 0) {
+        const auto pinned = CO_TRY(co_await origin.tiered_pin_of(x_order.source));
+        if (id != x_order.source && !pinned) {
             plan.obstacles.push_back("no pin keeps the tiered records of the cluster " + id +
                                      " for this backup any more; --read-only copies them");
         }

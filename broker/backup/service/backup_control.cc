@@ -99,9 +99,7 @@ Job<> BackupControl::keep_pins() {
 // A pin that was seen must be missed twice, since WindowKeeper removes it before it forgets the origin.
 Job<> BackupControl::renew_pin(std::string origin_id) {
     const archive::Backup origin = CO_TRY(x_context.broker.backup_of(origin_id));
-    const std::string owner = bucket::cluster_directory(x_context.services.cluster_id);
-    const auto pins = CO_TRY(co_await origin.list_pins());
-    if (find_by(pins, owner, &archive::Pin::owner) != nullptr) {
+    if (CO_TRY(co_await origin.tiered_pin_of(x_context.services.cluster_id))) {
         x_pinned_origins.insert(origin_id);
     } else if (x_pinned_origins.erase(origin_id) == 0 && !origins().empty()) {
         CO_TRY(co_await pin_origin(origin, *x_context.watch.last_whole(),

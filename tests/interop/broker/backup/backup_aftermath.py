@@ -11,6 +11,7 @@ from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import KEYS, TIERED, Directory, remote_segments, wait
+from harness.waiting import holds_within
 
 
 def with_tiered_topic(rig):
@@ -62,6 +63,30 @@ def third_generation(rig):
     rig.checks.check("no restore relies on segments that it cannot pin", "--read-only" in text, text)
     pin.touch()
     backups.wait(lambda found: not found["problem"], "the problem ends with its cause")
+
+
+def pin_of_a_failed_restore(rig):
+    """The second cluster has left a pin on an earlier cut, which keeps none of the tiered records."""
+    site, _, store, _ = with_tiered_topic(rig)
+    first = site.cluster_id()
+    site.kill()
+    middle, backups = restore_target(rig, store, 1, BACKUP)
+    backups.restore()
+    backups.await_cut()
+    second = middle.cluster_id()
+    (pin,) = [store.folder / key for key in store.objects(first) if key.endswith(f".tiered.{second}")]
+    earliest = min(key for key in store.objects(first) if "/cuts/" in key).rpartition("/")[2]
+    assert not pin.name.startswith(earliest), pin
+    pin.rename(pin.with_name(f"{earliest}.all.{second}"))
+    rig.checks.check("its owner does not take it for the missing pin", holds_within(pin.exists, 30))
+    middle.kill()
+    pin.unlink(missing_ok=True)
+    last, backups = restore_target(rig, store)
+    rig.checks.check("nor does a plan", "--read-only" in str(backups.run("plan", source=second)["faults"]))
+    pin.touch()
+    backups.restore(source=second)
+    rig.checks.equal("the third cluster inherits only the pin of tiered records",
+                     [each.stem for each in pin.parent.glob(f"*.{last.cluster_id()}")], [pin.stem])
 
 
 def without_own_backup(rig):
@@ -123,7 +148,7 @@ def two_purges(rig):
     rig.checks.check("an id that no cut knows is refused", "knows no deleted topic" in text, text)
 
 
-PARTS = [living_producer, third_generation, without_own_backup, downloaded_segment, lost_segment, two_purges]
+PARTS = [living_producer, third_generation, without_own_backup, downloaded_segment, lost_segment, two_purges, pin_of_a_failed_restore]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_aftermath", PARTS, sys.argv[1], sys.argv[2:]))
