@@ -15,6 +15,13 @@ constexpr Duration kCopyPollPerPartition = 50us;
 
 }  // namespace
 
+std::string no_room_text(std::int32_t broker) {
+    return fmt::format(
+        "a disk of broker {} has reached its reserve. Free some space or enlarge the volume, or end "
+        "the restore with millrace backup cancel",
+        broker);
+}
+
 std::int64_t CopyWatch::Pending::bytes_left() const {
     const std::int64_t span = image->tier.end_offset - image->start_offset;
     const double share = span <= 0
@@ -86,9 +93,20 @@ std::string CopyWatch::why_waiting() const {
     return "";
 }
 
+// A follower reports nothing, and its leader does not know why it lags.
+Job<> CopyWatch::name_full_disks(std::string& problem) {
+    for (const std::int32_t broker : x_context.live_brokers()) {
+        const auto room = co_await x_context.room_of(broker);
+        if (room && *room <= 0 && !problem.contains(no_room_text(broker))) {
+            problem += (problem.empty() ? "" : "; ") + no_room_text(broker);
+        }
+    }
+    co_return {};
+}
+
 Job<> CopyWatch::run(std::function<Job<>()> check) {
     auto& topics = x_orders.restores.front().topics;
-    while (!x_pending.empty()) {
+    for (Instant moved_at = x_context.broker.loop().now(); !x_pending.empty();) {
         wire::Writer out;
         x_orders.encode(out, 1);
         const Bytes body = out.take();
@@ -97,11 +115,17 @@ Job<> CopyWatch::run(std::function<Job<>()> check) {
         CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
             return ask(brokers[i], body, problem);
         }));
-        x_problem = problem.empty() ? why_waiting() : problem;
-        x_progress.done_bytes = x_progress.total_bytes;
+        problem = problem.empty() ? why_waiting() : problem;
+        const std::int64_t before = std::exchange(x_progress.done_bytes, x_progress.total_bytes);
         for (const auto& [id, pending] : x_pending) {
             x_progress.done_bytes -= pending.bytes_left();
         }
+        if (const Instant now = x_context.broker.loop().now(); x_progress.done_bytes != before) {
+            moved_at = now;
+        } else if (now - moved_at > kCopyPollMax) {
+            CO_TRY(co_await name_full_disks(problem));
+        }
+        x_problem = problem;
         std::erase_if(topics, [this](const auto& topic) {
             const auto next = x_pending.lower_bound({topic.topic_id, 0});
             return next == x_pending.end() || next->first.topic_id != topic.topic_id;

@@ -10,6 +10,8 @@ namespace millrace::broker::backup {
 // The bytes of a partition's tiered segments that have to be downloaded.
 using TieredBytes = std::map<archive::PartitionId, std::uint64_t>;
 
+std::string no_room_text(std::int32_t broker);
+
 class CopyWatch {
  public:
     // The references outlive this object. It keeps the last two current.
@@ -38,6 +40,7 @@ class CopyWatch {
 
     Job<> ask(std::int32_t broker, const Bytes& body, std::string& problem);
     std::string why_waiting() const;
+    Job<> name_full_disks(std::string& problem);
 
     ControlContext& x_context;
     kafka::CopyOrders x_orders;

@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "broker/backup/context/log_chunk.h"
+#include "broker/backup/restore/copy_watch.h"
 #include "broker/backup/restore/endings.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topic_name.h"
@@ -160,9 +161,8 @@ Job<> PartitionCopy::append(SharedBytes batches) {
         replica::Partition& partition = *CO_TRY(co_await wait_until_open());
         const auto segment_bytes = static_cast<std::size_t>(partition.log().config().segment_bytes);
         const auto [size, end] = first_append(left, std::min(kAppendBytesUsual, segment_bytes));
-        if (const Status room = partition.log().gate().space()->check(log::SpaceUse::bulk, size);
-            !room) {
-            x_problem = room.error().message;
+        if (!partition.log().gate().space()->check(log::SpaceUse::bulk, size)) {
+            x_problem = no_room_text(x_context.services.broker_id);
             x_lacks_room_since = x_lacks_room_since.value_or(x_context.loop().now());
             CO_TRY(co_await jobs::after(x_context.loop(), kCopyRetry));
             continue;
@@ -271,7 +271,7 @@ kafka::CopyReport::Partition PartitionCopy::report() {
         x_context.loop().now() - *x_lacks_room_since >
             room_wait_max(x_context.services.config.values().tier, log.config())) {
         report.end_offset = -1;
-    } else if (partition.is_under_min()) {
+    } else if (partition.is_under_min() && !x_lacks_room_since) {
         report.problem = "fewer replicas are in sync than min.insync.replicas asks for";
     }
     if (x_job.size() > 0 || report.end_offset < log.log_end_offset() || !partition.is_stored()) {

@@ -202,8 +202,11 @@ Job<kafka::RestoreOrder> draft_order(ControlContext& context, const archive::Com
 }
 
 // Writes the note and the pin. A bucket that denies that is only read.
-Job<> announce_order(const archive::Backup& backup, const archive::Pin& pin,
-                     kafka::RestoreOrder& order) {
+Job<> announce_order(ControlContext& context, kafka::RestoreOrder& order) {
+    if (order.terms.is_read_only) {
+        co_return {};
+    }
+    const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
     Status written;
     if (is_whole(order)) {
         const archive::RestoreNote note{
@@ -211,7 +214,7 @@ Job<> announce_order(const archive::Backup& backup, const archive::Pin& pin,
         written = co_await backup.store().put(note.key(), {});
     }
     if (written) {
-        written = co_await backup.pin(pin);
+        written = co_await backup.pin(pin_of(order, context.services.cluster_id, false));
     }
     if (!written && written.error().is_denied) {
         order.terms.is_read_only = true;
@@ -270,19 +273,22 @@ Job<CommandResponse> order_restore(ControlContext& context, archive::Command com
         co_return CommandResponse{.restore_id = running->id, .cut = cut_of(*running).summary()};
     }
     kafka::RestoreOrder order = CO_TRY(co_await draft_order(context, command, own));
-    const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
     CO_TRY(co_await context.broker.raise_level(kafka::Feature::backup, 1));
-    const archive::Pin pin = pin_of(order, services.cluster_id, false);
-    if (!order.terms.is_read_only) {
-        CO_TRY(co_await announce_order(backup, pin, order));
+    Status announced = co_await announce_order(context, order);
+    // A running source may have moved its window while the key was derived and the level raised.
+    if (!announced && announced.error().code == Errc::not_found) {
+        order = CO_TRY(co_await draft_order(context, command, own));
+        announced = co_await announce_order(context, order);
     }
+    CO_TRY(announced);
     const Status stored =
         co_await context.watch.change(context.znodes, [&](auto& record) -> Status {
             TRY(check_target(services, command));
             return add_order(record, order);
         });
     if (!stored && stored.error().code == Errc::invalid_argument && !order.terms.is_read_only) {
-        CO_TRY(co_await backup.unpin(pin));
+        const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
+        CO_TRY(co_await backup.unpin(pin_of(order, services.cluster_id, false)));
     }
     if (server::was_lost(server::zk_code_of(stored))) {
         events::Event event = restore_event(order, by);

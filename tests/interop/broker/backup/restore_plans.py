@@ -3,10 +3,13 @@
 
 Usage: restore_plans.py BIN [PART...]
 """
+import concurrent.futures
 import json
 import os
 import pty
 import re
+import shutil
+import signal
 import subprocess
 import sys
 
@@ -14,8 +17,10 @@ from harness.failing_disks import folder_of_images, mount, run
 from harness.faults.wall_clock import WallClock
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, Backups, backed_up, now_millis, restore_target
+from harness.servers.backup_window import SHORT_WINDOW
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
+from harness.waiting import holds_within
 
 GAP_MILLIS = 3_500  # more than a cut may be late
 
@@ -407,9 +412,53 @@ def room_never_comes(rig):
     wait(lambda: not target.topics(), "its topic is deleted")
 
 
+def room_goes_after_the_plan(rig):
+    """The volume of a leader and its follower fills up while that leader's bucket is not mounted."""
+    volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=100m", "tmpfs")
+    store, site, backups = original(rig, 2)
+    site.create("events", 2)
+    for place in (places := site.places("events")):
+        write_cuts(site, backups, place, "kept")
+    site.kill()
+    target = rig.new_site(store.properties(), 2, EXPECTS_RESTORE)
+    for broker in target.brokers:
+        broker.data = volume / str(broker.id)
+    other, bare = target.brokers[1 - target.start().cluster.controller()], Directory(rig.folder / "bare")
+    other.stop()
+    other.settings += bare.properties()
+    backups = Backups(target.start().router)
+    restore_id = backups.run("restore")["restore_id"]
+    backups.wait(lambda found: found["restores"][-1]["state"] == "copying" and found["restores"][-1]["done_bytes"] > 0, "a part is copied")
+    (volume / "other").write_bytes(bytes(shutil.disk_usage(volume).free - (1 << 20)))
+    target.await_log("is full", other)
+    shutil.copytree(store.folder, bare.folder, dirs_exist_ok=True)
+    texts = ["events-", "backup cancel", *(f"a disk of broker {broker.id} has reached its reserve" for broker in target.brokers)]
+    rig.checks.check("the restore says whose disks it waits for, and what to do",
+                     holds_within(lambda: all(text in backups.describe()["restores"][-1]["problem"] for text in texts), 30),
+                     backups.describe()["restores"][-1]["problem"])
+    (volume / "other").unlink()
+    backups.await_service(restore_id)
+    rig.checks.equal("it goes on when there is room", [target.values(place) for place in places], [["kept"]] * 2)
+
+
+def window_moves_on(rig):
+    """The target's coordinator hangs between the choice of the cut and its pin."""
+    store, site, backups = original(rig, settings=SHORT_WINDOW)
+    write_cuts(site, backups, place := site.create("events"), "kept")
+    target, of_target = restore_target(rig, store, settings=["zookeeper.session.timeout.ms=40000"])
+    of_target.run("plan")
+    target.coordinator.process.send_signal(signal.SIGSTOP)
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        restore, chosen_by = threads.submit(of_target.restore), now_millis() + 1000
+        wait(lambda: backups.listing(site.cluster_id())["oldest"]["time_ms"] > chosen_by, "the chosen cut leaves the window")
+        target.coordinator.process.send_signal(signal.SIGCONT)
+        restore.result()
+    rig.checks.equal("the latest state is restored from a later cut", target.values(place), ["kept"])
+
+
 PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, time_of_a_wrong_clock, gap_without_records,
          vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room,
-         left_out_offsets, room_never_comes]
+         left_out_offsets, room_never_comes, room_goes_after_the_plan, window_moves_on]
 
 if __name__ == "__main__":
     sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))
