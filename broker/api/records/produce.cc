@@ -129,7 +129,10 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
     }
     call.throttle(
         services.quotas.record_produce(call.client(), call.request_bytes(), services.loop.now()));
-    auto outcome = std::make_shared<ProduceOutcome>(services, call, request);
+    const std::shared_ptr<ProduceQueue> queue =
+        call.produce_queue() ? call.produce_queue()
+                             : std::make_shared<ProduceQueue>(services, [] {});
+    auto outcome = std::make_shared<ProduceOutcome>(services, call, request, queue->refused());
     const Access access(services, call);
     const bool may_use_id = may_use_transactional_id(access, request);
     std::vector<ProducedBatch> batches;
@@ -150,7 +153,8 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
                                                        partition.records.bytes, batch)
                                      : ProduceError{denied, ""};
             if (error.code != ErrorCode::none) {
-                outcome->refuse(batch.index, error.code, std::move(error.message));
+                batch.records = partition.records.bytes;
+                outcome->refuse(batch, error.code, std::move(error.message));
                 outcome->add_leader_hint(batch.index);
             } else if (!batch.records.empty()) {
                 batch.owner = call.origin().buffer;
@@ -159,9 +163,6 @@ void handle_produce(Services& services, ProduceRequest request, Call<ProduceRequ
             }
         }
     }
-    const std::shared_ptr<ProduceQueue> queue =
-        call.produce_queue() ? call.produce_queue()
-                             : std::make_shared<ProduceQueue>(services, [] {});
     queue->submit(std::move(outcome), std::move(batches), request.transactional_id);
 }
 

@@ -33,8 +33,9 @@ ErrorCode find_destination(Services& services, ProducedBatch& batch) {
 }
 
 ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> call,
-                               const kafka::ProduceRequest& request)
+                               const kafka::ProduceRequest& request, RefusedBatches& refused)
     : x_services(services),
+      x_refused(refused),
       x_loop(services.loop),
       x_call(std::move(call)),
       x_acks(request.acks),
@@ -52,7 +53,12 @@ ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> c
     }
 }
 
-void ProduceOutcome::refuse(ResponseIndex index, ErrorCode error, std::string message) {
+void ProduceOutcome::refuse(const ProducedBatch& batch, ErrorCode error, std::string message) {
+    x_refused.note(batch.id, batch.records, error);
+    set_error(batch.index, error, std::move(message));
+}
+
+void ProduceOutcome::set_error(ResponseIndex index, ErrorCode error, std::string message) {
     auto& result = at(index);
     // The errors that can follow finish_appending are not reported, so the services still exist.
     if (is_reported(error)) {
@@ -92,21 +98,20 @@ void ProduceOutcome::add_leader_hint(ResponseIndex index) {
 
 bool ProduceOutcome::admit(const ProducedBatch& batch) {
     constexpr std::int16_t kAbortableFrom = 11;
-    const ResponseIndex index = batch.index;
     const ErrorCode error = x_services.transactions.verifier().admit(
         *batch.transactional, x_call.version() >= kAbortableFrom);
     if (error == ErrorCode::coordinator_not_available) {
         // As in Kafka: the error that every producer retries without fetching metadata.
-        refuse(index, ErrorCode::not_enough_replicas,
+        refuse(batch, ErrorCode::not_enough_replicas,
                "the transaction coordinator cannot verify the batch now");
     } else if (error == ErrorCode::concurrent_transactions) {
-        refuse(index, error, "the producer's previous transaction is not complete yet");
+        refuse(batch, error, "the producer's previous transaction is not complete yet");
     } else if (error != ErrorCode::none) {
         // Kafka finds a wrong sequence in the append, so it reports the log start offset.
         if (error == ErrorCode::out_of_order_sequence_number) {
-            at(index).log_start_offset = batch.partition->log().log_start_offset();
+            at(batch.index).log_start_offset = batch.partition->log().log_start_offset();
         }
-        refuse(index, error,
+        refuse(batch, error,
                "the batch does not continue an ongoing transaction that includes this partition");
     }
     return error == ErrorCode::none;
@@ -115,6 +120,14 @@ bool ProduceOutcome::admit(const ProducedBatch& batch) {
 void ProduceOutcome::append(const ProducedBatch& batch) {
     constexpr std::int16_t kAllInSync = -1;
     const ResponseIndex index = batch.index;
+    if (!x_refused.empty()) {
+        const ErrorCode error =
+            x_refused.check(batch.id, batch.records, batch.partition->log().producers());
+        if (error != ErrorCode::none) {
+            set_error(index, error, "the producer has to send its previous batch again first");
+            return;
+        }
+    }
     if (batch.transactional && !admit(batch)) {
         return;
     }
@@ -135,7 +148,7 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
         for (const log::RecordError& error : appended.record_errors) {
             result.record_errors.push_back({error.index, error.message});
         }
-        refuse(index, appended.error, appended.message);
+        refuse(batch, appended.error, appended.message);
         acknowledge(number, ErrorCode::none);
         return;
     }
@@ -147,7 +160,7 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
 void ProduceOutcome::acknowledge(std::size_t number, ErrorCode error) {
     const auto index = std::exchange(x_unacknowledged[number], std::nullopt);
     if (index && error != ErrorCode::none && x_open > 0) {
-        refuse(*index, error, "");
+        set_error(*index, error, "");
     }
     finish_one();
 }
@@ -160,8 +173,8 @@ void ProduceOutcome::finish_appending() {
     x_timer = x_loop.run_after(x_timeout, [self = shared_from_this()] {
         for (const auto& index : self->x_unacknowledged) {
             if (index) {
-                self->refuse(*index, ErrorCode::request_timed_out,
-                             "the records were not stored everywhere in time");
+                self->set_error(*index, ErrorCode::request_timed_out,
+                                "the records were not stored everywhere in time");
             }
         }
         self->x_open = 1;

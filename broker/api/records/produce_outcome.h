@@ -9,6 +9,7 @@
 
 #include "broker/api/call/exchange.h"
 #include "broker/api/call/services.h"
+#include "broker/api/records/refused_batches.h"
 #include "broker/drivers/transaction_verifier.h"
 #include "broker/log/format/validation.h"
 
@@ -39,10 +40,10 @@ kafka::ErrorCode find_destination(Services& services, ProducedBatch& batch);
 class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
  public:
     ProduceOutcome(Services& services, Call<kafka::ProduceRequest> call,
-                   const kafka::ProduceRequest& request);
+                   const kafka::ProduceRequest& request, RefusedBatches& refused);
 
     Duration timeout() const { return x_timeout; }
-    void refuse(ResponseIndex index, kafka::ErrorCode error, std::string message);
+    void refuse(const ProducedBatch& batch, kafka::ErrorCode error, std::string message);
     // Names the current leader if the partition was refused because another broker leads it.
     void add_leader_hint(ResponseIndex index);
     // Appends a validated batch to its partition, or refuses it.
@@ -56,12 +57,14 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
     kafka::ProduceResponse::Topic::Partition& at(ResponseIndex index) {
         return x_response.topics[index.first].partitions[index.second];
     }
+    void set_error(ResponseIndex index, kafka::ErrorCode error, std::string message);
     // Refuses a transactional batch that its coordinator has not confirmed, and returns false then.
     bool admit(const ProducedBatch& batch);
     void acknowledge(std::size_t number, kafka::ErrorCode error);
     void finish_one();
 
-    Services& x_services;  // may be gone after finish_appending
+    Services& x_services;       // may be gone after finish_appending
+    RefusedBatches& x_refused;  // of the connection; may be gone after finish_appending
     runtime::Loop& x_loop;
     Call<kafka::ProduceRequest> x_call;
     std::int16_t x_acks;

@@ -150,7 +150,7 @@ bool ProduceQueue::find_partition(Request& request, ProducedBatch& batch) {
     }
     if (const kafka::ErrorCode error = find_destination(x_services, batch);
         batch.partition == nullptr) {
-        request.outcome->refuse(batch.index, error, "");
+        request.outcome->refuse(batch, error, "");
     }
     return batch.partition != nullptr;
 }

@@ -25,6 +25,7 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
     void submit(std::shared_ptr<ProduceOutcome> outcome, std::vector<ProducedBatch> batches,
                 const std::optional<std::string>& transactional_id);
 
+    RefusedBatches& refused() { return x_refused; }
     bool empty() const { return x_requests.empty(); }
     // Whether the connection should stop reading requests.
     bool is_full() const { return x_bytes >= kBytesMax || x_room_timer != runtime::TimerId::none; }
@@ -54,6 +55,7 @@ class ProduceQueue : public std::enable_shared_from_this<ProduceQueue> {
 
     Services& x_services;
     std::function<void()> x_on_progress;
+    RefusedBatches x_refused;
     std::deque<Request> x_requests;
     // Set when a request has waited too long for room. It and all later ones are dropped and the
     // connection is closed. An error for that request alone would let the next batch of a new

@@ -50,6 +50,7 @@ struct Header {
     std::int32_t count = 3;
     std::int64_t max_timestamp = kNow;
     std::int64_t base_timestamp = kNow;
+    std::int32_t sequence = -1;  // of producer 0, unless it is negative
 };
 
 Bytes batch_of(BytesView records, const Header& header) {
@@ -59,9 +60,9 @@ Bytes batch_of(BytesView records, const Header& header) {
     covered.int32(header.count - 1);
     covered.int64(header.base_timestamp);
     covered.int64(header.max_timestamp);
-    covered.int64(-1);
-    covered.int16(-1);
-    covered.int32(-1);
+    covered.int64(header.sequence < 0 ? -1 : 0);
+    covered.int16(header.sequence < 0 ? -1 : 0);
+    covered.int32(header.sequence);
     covered.int32(header.count);
     covered.bytes(packed);
     wire::Writer out;
@@ -92,6 +93,28 @@ struct World : LoneBroker {
         return answer->topics.at(0).partitions.at(0);
     }
 
+    // Sends the records on one connection. The disk does nothing meanwhile.
+    std::shared_ptr<broker::testing::KeptExchange> send(const Bytes& records, const char* topic) {
+        kafka::ProduceRequest request{.acks = 1};
+        request.topics.push_back({.name = topic, .partitions = {{.records = {.bytes = records}}}});
+        wire::Writer body;
+        request.encode(body, 8);
+        auto exchange = std::make_shared<broker::testing::KeptExchange>();
+        exchange->header = {.key = kafka::ApiKey::produce, .version = 8};
+        exchange->produce_queue = connection;
+        api::dispatch(*services, exchange, wire::Reader(body.view()));
+        return exchange;
+    }
+
+    ErrorCode send_sequence(std::int32_t sequence, const char* topic) {
+        const auto exchange =
+            send(batch_of(encode({{}}), {.count = 1, .sequence = sequence}), topic);
+        disk.run_until_idle();
+        const auto answer = answer_of<kafka::ProduceRequest>(*exchange);
+        REQUIRE(answer);
+        return static_cast<ErrorCode>(answer->topics.at(0).partitions.at(0).error_code);
+    }
+
     // The offsets and times of all records, as a consumer reads them.
     std::vector<std::pair<std::int64_t, std::int64_t>> stored() {
         log::PartitionLog& log = partition().log();
@@ -118,6 +141,8 @@ struct World : LoneBroker {
     }
 
     std::int64_t newest = -1;  // what the last batch says in its header
+    std::shared_ptr<api::ProduceQueue> connection =
+        std::make_shared<api::ProduceQueue>(*services, [] {});
 };
 
 constexpr std::int16_t code(ErrorCode error) {
@@ -217,22 +242,46 @@ TEST_CASE("the answer names the records that are the reason of a refusal") {
 
 TEST_CASE("a batch does not overtake one of its connection that waits for a worker thread") {
     World world;
-    const auto queue = std::make_shared<api::ProduceQueue>(*world.services, [] {});
     // Records that are compressed and not numbered have to be rewritten.
     for (const Bytes& batch : {batch_of(encode({{}, {}}), {.codec = Codec::gzip, .count = 2}),
                                batch_of(encode({{.time_delta = 7}}), {.count = 1})}) {
-        kafka::ProduceRequest request{.acks = 1};
-        request.topics.push_back({.name = "t", .partitions = {{.records = {.bytes = batch}}}});
-        wire::Writer body;
-        request.encode(body, 8);
-        const auto exchange = std::make_shared<broker::testing::KeptExchange>();
-        exchange->header = {.key = kafka::ApiKey::produce, .version = 8};
-        exchange->produce_queue = queue;
-        api::dispatch(*world.services, exchange, wire::Reader(body.view()));
+        world.send(batch, "t");
     }
     world.disk.run_until_idle();
     REQUIRE(world.stored() == std::vector<std::pair<std::int64_t, std::int64_t>>{
                                   {0, kNow}, {1, kNow}, {2, kNow + 7}});
+}
+
+TEST_CASE("the second batch of a new producer does not overtake a first one that came too early") {
+    World world;
+    REQUIRE(world.send_sequence(0, "new") == ErrorCode::unknown_topic_or_partition);
+    world.lead("new");
+    REQUIRE(world.send_sequence(1, "new") == ErrorCode::unknown_topic_or_partition);
+    REQUIRE(world.send_sequence(0, "new") == ErrorCode::none);
+    REQUIRE(world.send_sequence(1, "new") == ErrorCode::none);
+}
+
+TEST_CASE("the batches in flight behind a refused one get its error") {
+    World world;
+    REQUIRE(world.send_sequence(0, "t") == ErrorCode::none);
+    log::LogConfig promoting;
+    promoting.mirror = log::MirrorRole::promoting;
+    world.partition().log().set_config(promoting);
+    REQUIRE(world.send_sequence(1, "t") == ErrorCode::not_enough_replicas);
+    world.partition().log().set_config({});
+    SECTION("until five have been refused") {
+        for (const std::int32_t sequence : {2, 3, 4, 5}) {
+            REQUIRE(world.send_sequence(sequence, "t") == ErrorCode::not_enough_replicas);
+        }
+        REQUIRE(world.send_sequence(6, "t") == ErrorCode::out_of_order_sequence_number);
+    }
+    SECTION("unless the log has received that batch in another way") {
+        REQUIRE(world.produce(batch_of(encode({{}}), {.count = 1, .sequence = 1})).error_code == 0);
+        REQUIRE(world.send_sequence(2, "t") == ErrorCode::none);
+    }
+    SECTION("but another gap is out of order") {
+        REQUIRE(world.send_sequence(3, "t") == ErrorCode::out_of_order_sequence_number);
+    }
 }
 
 TEST_CASE("compression.type is what the log gets") {

@@ -1,0 +1,41 @@
+// The batches of idempotent producers that one connection has been told to send again.
+//
+// A producer has several batches of a partition in flight. If the reason for a retriable error ends
+// between two of them, the second one must get the same error. Otherwise librdkafka either sees
+// OUT_OF_ORDER_SEQUENCE_NUMBER, raises its epoch and repeats stored batches of all its partitions,
+// or, if the log does not know the producer yet, takes the success for that of both batches.
+#pragma once
+
+#include <cstdint>
+#include <unordered_map>
+
+#include "broker/log/format/producer_state.h"
+#include "lib/kafka/ids.h"
+
+namespace millrace::broker::api {
+
+class RefusedBatches {
+ public:
+    // Remembers the batch if its producer will send it again after this error.
+    void note(const kafka::TopicPartition& id, BytesView records, kafka::ErrorCode error);
+    // Returns the error of the partition's refused batch if these records directly follow it and
+    // the log lacks it. Otherwise it forgets that batch and returns `none`.
+    kafka::ErrorCode check(const kafka::TopicPartition& id, BytesView records,
+                           const log::ProducerState& producers);
+    bool empty() const { return x_last.empty(); }
+
+ private:
+    static constexpr std::size_t kPartitionsMax = 4096;
+
+    struct Refused {
+        std::int64_t producer_id = -1;
+        std::int32_t next_sequence = -1;
+        kafka::ErrorCode error = kafka::ErrorCode::none;
+        std::size_t batches = 1;  // no more than five can have been in flight
+    };
+
+    // By the hash of the partition, because the client chooses the length of its name.
+    std::unordered_map<std::size_t, Refused> x_last;
+};
+
+}  // namespace millrace::broker::api
