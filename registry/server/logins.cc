@@ -51,7 +51,7 @@ bool Logins::is_super_user(const std::string& name) const {
            std::ranges::count(x_options.super_users, kafka::Principal{"User", name}) > 0;
 }
 
-Status Logins::open(Session& session, const std::string& header) const {
+Status Logins::open(Session& session, const std::string& header) {
     const auto words = split_text(header, ' ', 2);
     const std::string scheme = words.size() == 2 ? lower_case(words[0]) : "";
     const std::string_view secret = trim_text(words.back());
@@ -88,6 +88,13 @@ Status Logins::open(Session& session, const std::string& header) const {
         options.connection.login =
             scram != nullptr ? sasl::make_scram_login(*scram, {session.user, std::string(parts[1])})
                              : sasl::make_plain_login(session.user, parts[1]);
+        // SCRAM derives a key from any password, right or wrong. A step without room times out.
+        options.connection.run_login_step = [this](runtime::Task step, runtime::Task then) {
+            x_key_thread.submit([this, step = std::move(step), then = std::move(then)]() mutable {
+                step();
+                x_loop.post(std::move(then));
+            });
+        };
     }
     session.cluster = std::make_unique<kafka::ClusterClient>(
         x_loop, x_network, has_own_listener ? x_options.login_bootstrap : x_options.bootstrap,
@@ -176,9 +183,7 @@ jobs::Job<> Logins::ask_operations(Session& session, std::vector<std::string> to
                                        {.versions = {8, 12}});
     // The session may end with this job, which therefore leaves the client's callback first.
     (void)co_await jobs::next_turn(x_loop);
-    if (!response) {
-        co_return fail(response.error());
-    }
+    CO_TRY(response);
     for (const auto& topic : response->topics) {
         session.operations[topic.name.value_or("")] = topic.topic_authorized_operations;
     }

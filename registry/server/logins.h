@@ -9,6 +9,7 @@
 
 #include "lib/jobs/signal.h"
 #include "lib/kafka/admin/users.h"
+#include "lib/runtime/worker_threads.h"
 #include "registry/api/rights.h"
 #include "registry/server/options.h"
 
@@ -46,7 +47,7 @@ class Logins {
 
  private:
     bool is_super_user(const std::string& name) const;
-    Status open(Session& session, const std::string& header) const;
+    Status open(Session& session, const std::string& header);
     jobs::Job<> read_acls(Session& session);
     jobs::Job<> ask_operations(Session& session, std::vector<std::string> topics);
     void drop_expired();
@@ -60,6 +61,7 @@ class Logins {
     std::set<std::string> x_logging_in;
     jobs::Signal x_login_ended;
     runtime::Life x_life;
+    runtime::WorkerThreads x_key_thread{1, 2 * kSessionsMax};
 };
 
 }  // namespace millrace::registry

@@ -43,9 +43,8 @@ runtime::HttpHeaders web_permission(const WebAccess& web, const runtime::HttpReq
 }
 
 bool needs_preflight(const runtime::HttpRequest& request) {
-    const auto type = request.headers.find("content-type");
     return request.method == "PUT" || request.method == "DELETE" ||
-           (type != request.headers.end() && split_text(type->second, ';')[0].ends_with("json"));
+           split_text(value_or(request.headers, "content-type", "none"), ';')[0].ends_with("json");
 }
 
 class HttpRegistry final : public Server {

@@ -6,6 +6,7 @@ Usage: registry_access.py BIN
 import contextlib
 import functools
 import json
+import pathlib
 import ssl
 import sys
 import tempfile
@@ -71,6 +72,20 @@ def references_and_names(checks, registry):
                  [200, 403, 403])
 
 
+def keys_off_the_loop(checks, registry):
+    def nanoseconds():
+        """The CPU time of the loop, and that of all threads."""
+        used = {int(one.parent.name): int(one.read_text().split()[0])
+                for one in pathlib.Path(f"/proc/{registry.process.pid}/task").glob("*/schedstat")}
+        return used[registry.process.pid], sum(used.values())
+
+    before = nanoseconds()
+    for number in range(20):
+        registry.refusal("GET /subjects", login=f"shop:wrong{number}")
+    loop, whole = (now - then for now, then in zip(nanoseconds(), before, strict=True))
+    checks.check(f"keys are derived off the loop, which has used {loop} of {whole} ns", loop < 0.9 * whole)
+
+
 def bearer(user, seconds=600):
     parts = {"alg": "none"}, {"sub": user, "iat": int(time.time()) - 1000, "exp": int(time.time()) + seconds}
     return {"Authorization": "Bearer " + "".join(encoded(json.dumps(part).encode()) + "." for part in parts)}
@@ -125,6 +140,7 @@ def main():
         checks.equal("a probe needs no login", first.ask("GET /"), {})
         for login in None, "shop:wrong", "nobody:shop-secret", "shop:":
             checks.equal(f"the login {login} is refused", first.refusal("GET /subjects", login=login)[0], 40101)
+        keys_off_the_loop(checks, first)
         checks.equal("a producer registers for its topic", first.register("shop.orders-value", avro_record("Order"), login=SHOP), 1)
         checks.equal("also through the other replica", second.register("shop.carts-value", avro_record("Cart"), login=SHOP), 2)
         checks.equal("but not for another topic", second.refusal("POST /subjects/pay-value/versions", {"schema": '"int"'}, login=SHOP),
