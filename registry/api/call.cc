@@ -6,6 +6,7 @@
 #include <array>
 #include <span>
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "registry/api/contract.h"
@@ -216,10 +217,9 @@ Verdict take_body(Call& call, std::string_view body) {
 
 std::string undecoded_path(const runtime::HttpRequest& request) {
     for (const char* const name : {":path", kForwardedHeader}) {
-        const auto found = request.headers.find(name);
-        if (found != request.headers.end() &&
-            runtime::percent_decode(found->second) == request.path) {
-            return found->second;
+        const std::string* const path = find_value(request.headers, name);
+        if (path != nullptr && runtime::percent_decode(*path) == request.path) {
+            return *path;
         }
     }
     return runtime::percent_encode(request.path, "/");
@@ -248,8 +248,7 @@ OrRefusal<Call> Call::read(const runtime::HttpRequest& request) {
         OR_REFUSE(take_segment(call, words[at], segments[at]));
     }
     call.context = context_of(call.subject);
-    const auto agent = request.headers.find("user-agent");
-    call.may_be_old_java = agent != request.headers.end() && agent->second.contains("Java/") &&
+    call.may_be_old_java = value_or(request.headers, "user-agent", "").contains("Java/") &&
                            !request.headers.contains(kUnknownMembersHeader);
     OR_REFUSE(take_query(call, request));
     OR_REFUSE(take_body(call, request.body));
@@ -257,8 +256,7 @@ OrRefusal<Call> Call::read(const runtime::HttpRequest& request) {
 }
 
 std::string Call::parameter(const std::string& name) const {
-    const auto found = query.find(name);
-    return found == query.end() ? "" : found->second;
+    return value_or(query, name, "");
 }
 
 bool Call::flag(const std::string& name) const {

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <span>
 
+#include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "registry/state/json_text.h"
 
@@ -56,10 +56,7 @@ Status make_set(OrderedJson& list) {
     if (!list.is_array() || !std::ranges::all_of(list.children, is_scalar)) {
         return wrong_shape(list, "an array of strings");
     }
-    std::set<std::string> texts;
-    for (const OrderedJson& element : list.children) {
-        texts.insert(element.text);
-    }
+    const auto texts = to_set<std::string>(list.children, &OrderedJson::text);
     list.children.clear();
     for (const std::string& text : texts) {
         list.children.push_back({.kind = JsonKind::string, .text = text});

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "registry/api/routes.h"
 #include "registry/state/subject.h"
 
 namespace millrace::registry {
@@ -25,7 +26,9 @@ struct DependencyWalk {
                                           kReferencesMax));
             }
             const std::string subject = qualified(context, reference.subject);
-            const Version* const version = state.version(subject, reference.version);
+            const Version* const version =
+                find_version(state, subject, reference.version, reference.version > 0)
+                    .value_or(nullptr);
             if (version == nullptr) {
                 return refuse(Code::bad_schema,
                               fmt::format("Invalid schema: the reference {} names version {} of "
@@ -57,8 +60,7 @@ std::size_t cost_of(const Content& content, const Dependencies& dependencies) {
     constexpr std::size_t kBytesPerReference = 256;
     std::size_t bytes = content.text.size() + (content.references.size() * kBytesPerReference);
     for (const Dependency& dependency : dependencies) {
-        bytes += dependency.content->text.size() +
-                 (dependency.content->references.size() * kBytesPerReference);
+        bytes += cost_of(*dependency.content, {});
     }
     return bytes;
 }

@@ -4,6 +4,8 @@
 
 #include <functional>
 
+#include "lib/base/collections.h"
+
 namespace millrace::registry {
 namespace {
 
@@ -15,12 +17,9 @@ Result<ParsedSchema> parse_content(const Formats& formats, const Content& conten
         {{kAvroType, formats.avro}, {kJsonType, formats.json}, {kProtobufType, formats.protobuf}}};
     for (const auto& [type, parser] : parsers) {
         if (type == content.type && parser != nullptr) {
-            std::vector<Referenced> references;
-            references.reserve(dependencies.size());
-            for (const Dependency& dependency : dependencies) {
-                references.push_back({dependency.name, dependency.content->text});
-            }
-            return parser(content.text, references);
+            return parser(content.text, to_vector<Referenced>(dependencies, [](const auto& one) {
+                              return Referenced{one.name, one.content->text};
+                          }));
         }
     }
     return fail(
@@ -181,8 +180,7 @@ Result<Findings> examine(const Examination& work, const Formats& formats,
 Findings Examination::run(const Formats& formats, const std::function<bool()>& is_late) const {
     auto findings = (is_survey ? survey : examine)(*this, formats, is_late);
     if (!findings) {
-        return {.refusal = refusal(Code::bad_schema, findings.error().message),
-                .source = content.text};
+        findings = Findings{.refusal = refusal(Code::bad_schema, findings.error().message)};
     }
     findings->source = content.text;
     return std::move(*findings);

@@ -24,10 +24,18 @@ struct Offer {
     Verdict right;
 };
 
+// The version -1 stands for the latest one, also where another registry has stored it.
+std::int32_t number_of(const State& state, const std::string& subject, std::int32_t version) {
+    const auto found = find_version(state, subject, version, false);
+    return found ? (*found)->number : version;
+}
+
 bool has_same_references(const Offer& offer, const Content& stored) {
     const auto sorted = [&](std::vector<Reference> references) {
         for (Reference& reference : references) {
             reference.subject = qualified(context_of(offer.subject), reference.subject);
+            reference.version =
+                number_of(offer.question.state, reference.subject, reference.version);
         }
         std::ranges::sort(references);
         return references;
@@ -64,10 +72,7 @@ OrRefusal<Offer> offer_of(const Question& question, const std::string& subject,
         const std::string target = qualified(context_of(subject), reference.subject);
         // No early return, so that the brokers are asked about all of these topics at once.
         question.rights.allows(Operation::describe, target);
-        if (reference.version == kLatestVersion) {
-            const auto latest = find_version(state, target, kLatestVersion, false);
-            reference.version = latest ? (*latest)->number : kLatestVersion;
-        }
+        reference.version = number_of(state, target, reference.version);
     }
     for (const Reference& reference : offer.content.references) {
         OR_REFUSE(question.rights.require_version(qualified(context_of(subject), reference.subject),
@@ -238,14 +243,17 @@ OrRefusal<std::int32_t> choose_id(const Offer& offer, SchemaValue& value) {
     const Identified* known = nullptr;
     if (const auto id = offer.question.call.id) {
         known = state.by_id(context, *id);
-        if (known == nullptr) {
+        const Content& printed = offer.question.findings->content;
+        if (known == nullptr && !(state.marks().had_other_schema(context, *id, as_given) &&
+                                  state.marks().had_other_schema(context, *id, printed))) {
             return *id;
         }
-        if (!is_same_content(value.content, *known->content) &&
-            !is_same_content(as_given, *known->content)) {
-            return refuse(
-                Code::not_permitted,
-                fmt::format("The id {} has another schema, and cannot be overwritten", *id));
+        if (known == nullptr || (!is_same_content(value.content, *known->content) &&
+                                 !is_same_content(as_given, *known->content))) {
+            return refuse(Code::not_permitted,
+                          fmt::format("The id {} has or had another schema, and records may still "
+                                      "carry it; import into another context",
+                                      *id));
         }
     }
     known = known != nullptr ? known : state.by_content(context, value.content);

@@ -46,9 +46,7 @@ struct SchemaLoader::Load {
 
 Result<SchemaAnswer> read_schema_answer(const Result<std::string>& body) {
     constexpr std::string_view kWhat = "the answer of the schema registry holds no schema";
-    if (!body) {
-        return fail(body.error());
-    }
+    TRY(body);
     const OrderedJson object = TRY(with_context(kWhat, read_object(*body), Errc::invalid_argument));
     Content content = TRY(with_context(kWhat, Content::read(object), Errc::invalid_argument));
     const std::string* const subject = text_in(object, "subject");

@@ -45,17 +45,11 @@ bool Assertions::requires_property(std::string_view name) const {
 }
 
 bool Assertions::has_constant(std::string_view identity) const {
-    const auto found =
-        std::partition_point(constants->begin(), constants->end(),
-                             [&](const Constant& c) { return c.identity < identity; });
-    return found != constants->end() && found->identity == identity;
+    return std::ranges::binary_search(*constants, identity, {}, &Constant::identity);
 }
 
 std::span<const Edge> Node::all(Role role) const {
-    const auto first = std::partition_point(edges.begin(), edges.end(),
-                                            [&](const Edge& edge) { return edge.role < role; });
-    return {first, std::partition_point(first, edges.end(),
-                                        [&](const Edge& edge) { return edge.role == role; })};
+    return std::ranges::equal_range(edges, role, {}, &Edge::role);
 }
 
 const Node* Node::find(Role role, std::string_view name) const {

@@ -87,9 +87,7 @@ void Content::describe(ObjectText& object) const {
                      .number("version", reference.version)
                      .close());
     }
-    if (!list.empty()) {
-        object.json("references", list.close());
-    }
+    object.json("references", list.empty() ? "" : list.close());
     object.json("metadata", metadata).json("ruleSet", rules);
 }
 

@@ -1,13 +1,24 @@
 #include "registry/state/id_marks.h"
 
 #include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "lib/base/collections.h"
 
 namespace millrace::registry {
+namespace {
 
-IdMarks::Mark& IdMarks::mark_of(std::string_view context) {
-    const auto found = x_marks.find(context);
-    return found != x_marks.end() ? found->second : x_marks[std::string(context)];
+std::string deleted_subject(std::string_view context, std::int32_t id) {
+    return std::string(kDeletedSubject).append(context) + ":" + std::to_string(id);
 }
+
+std::string fingerprint_of(const Content& of) {
+    const Content schema{.text = of.type + of.text, .references = of.references};
+    return ObjectText().text("fingerprint", guid_text(schema.digest())).close();
+}
+
+}  // namespace
 
 void IdMarks::take_id(std::string_view context, std::int32_t id) {
     Mark& mark = mark_of(context);
@@ -17,6 +28,25 @@ void IdMarks::take_id(std::string_view context, std::int32_t id) {
 void IdMarks::take_mark(std::string_view context, std::int32_t highest) {
     take_id(context, highest);
     mark_of(context).stored = highest;
+}
+
+void IdMarks::take_deleted(std::string_view context, std::int32_t id, const Content& content) {
+    const std::string subject = deleted_subject(context, id);
+    const std::string fingerprint = fingerprint_of(content);
+    if (std::exchange(x_fingerprints[subject], fingerprint) != fingerprint) {
+        x_unstored_fingerprints.insert(subject);
+    }
+}
+
+void IdMarks::take_fingerprint(const std::string& subject, std::string_view fingerprint) {
+    x_fingerprints[subject] = fingerprint;
+    x_unstored_fingerprints.erase(subject);
+}
+
+bool IdMarks::had_other_schema(std::string_view context, std::int32_t id,
+                               const Content& content) const {
+    const auto found = x_fingerprints.find(deleted_subject(context, id));
+    return found != x_fingerprints.end() && found->second != fingerprint_of(content);
 }
 
 void IdMarks::take_epoch(std::int32_t epoch) {
@@ -59,12 +89,9 @@ IdMarks IdMarks::for_reload() const {
 }
 
 std::optional<std::int32_t> IdMarks::next(std::string_view context) const {
-    std::int32_t highest = 0;
-    for (const std::string_view name : {context, std::string_view("*")}) {
-        if (const auto found = x_marks.find(name); found != x_marks.end()) {
-            highest = std::max({highest, found->second.highest, found->second.remembered});
-        }
-    }
+    const Mark own = value_or(x_marks, context, {});
+    const Mark& floor = x_marks.at("*");
+    const auto highest = std::max({own.highest, own.remembered, floor.highest, floor.remembered});
     return highest == INT32_MAX ? std::nullopt : std::optional(highest + 1);
 }
 
@@ -74,6 +101,9 @@ std::vector<Record> IdMarks::unstored() const {
         if (const auto highest = std::max(mark.highest, mark.remembered); highest > mark.stored) {
             records.push_back(mark_record(context, highest));
         }
+    }
+    for (const auto& subject : x_unstored_fingerprints | std::views::take(kMarksAloneMax)) {
+        records.push_back({Key{KeyType::noop, subject}.to_string(), x_fingerprints.at(subject)});
     }
     return records;
 }

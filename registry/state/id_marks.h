@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,9 @@ class IdMarks {
     // A record has this id, whether or not it takes effect.
     void take_id(std::string_view context, std::int32_t id);
     void take_mark(std::string_view context, std::int32_t highest);
+    // Its mark is due from the soft deletion on, so it is in the log before any tombstone.
+    void take_deleted(std::string_view context, std::int32_t id, const Content& content);
+    void take_fingerprint(const std::string& subject, std::string_view fingerprint);
     // The id may have been given out, even if the log does not have it.
     void remember(std::string_view context, std::int32_t id);
     // The leader epoch of the next batch of records. A jump shows that records may be lost.
@@ -36,7 +40,8 @@ class IdMarks {
     HighestIds highest() const;
     // Nothing if the context has used all ids.
     std::optional<std::int32_t> next(std::string_view context) const;
-    // The marks that the log lacks. They have to be written before any other record.
+    bool had_other_schema(std::string_view context, std::int32_t id, const Content& content) const;
+    // The next marks that the log lacks. All have to be written before any other record.
     std::vector<Record> unstored() const;
 
  private:
@@ -45,10 +50,12 @@ class IdMarks {
         std::int32_t stored = 0;
         std::int32_t remembered = 0;  // a jump that is read again must not be added to it
     };
-    Mark& mark_of(std::string_view context);
+    Mark& mark_of(std::string_view context) { return x_marks[std::string(context)]; }
 
     // The entry "*" is a floor for all contexts, including those that the log has lost.
     std::map<std::string, Mark, std::less<>> x_marks{{"*", Mark{}}};
+    std::map<std::string, std::string> x_fingerprints;  // by the subject of their record
+    std::set<std::string> x_unstored_fingerprints;
     std::int32_t x_epoch = 0;
 };
 

@@ -36,11 +36,6 @@ std::optional<std::int32_t> number_in(const OrderedJson& object, std::string_vie
                : std::nullopt;
 }
 
-bool is_true_in(const OrderedJson& object, std::string_view key) {
-    const OrderedJson* const member = object.find(key);
-    return member != nullptr && member->text == "true";
-}
-
 std::string json_in(const OrderedJson& object, std::string_view key, KeyOrder order) {
     std::string json;
     const OrderedJson* const member = object.find(key);

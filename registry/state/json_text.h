@@ -20,7 +20,6 @@ Result<OrderedJson> read_object(std::string_view text);
 // These return nothing for a member that is missing or has another type.
 const std::string* text_in(const OrderedJson& object, std::string_view key);
 std::optional<std::int32_t> number_in(const OrderedJson& object, std::string_view key);
-bool is_true_in(const OrderedJson& object, std::string_view key);
 // The member as JSON. It is empty if the member is missing or null.
 std::string json_in(const OrderedJson& object, std::string_view key,
                     KeyOrder order = KeyOrder::given);

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "lib/base/base64.h"
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "registry/state/subject.h"
 
@@ -25,12 +26,7 @@ std::optional<Guid> stated_guid(const OrderedJson& value) {
     }
     const std::string* const md5 = text_in(value, "md5");
     const auto bytes = md5 != nullptr ? from_base64(*md5) : std::nullopt;
-    Guid guid{};
-    if (!bytes || bytes->size() != guid.size()) {
-        return std::nullopt;
-    }
-    std::ranges::copy(*bytes, guid.begin());
-    return guid;
+    return bytes ? parse_guid(to_hex(as_bytes(*bytes))) : std::nullopt;
 }
 
 }  // namespace
@@ -81,8 +77,9 @@ Result<SchemaValue> SchemaValue::read(std::string_view text) {
             others.json(member.key, json);
         }
     }
+    const OrderedJson* const deleted = object.find("deleted");
     return SchemaValue{.id = *id,
-                       .is_deleted = is_true_in(object, "deleted"),
+                       .is_deleted = deleted != nullptr && deleted->text == "true",
                        .content = TRY(Content::read(object)),
                        .guid = stated_guid(object),
                        .others = others.empty() ? "" : others.close()};

@@ -58,5 +58,7 @@ Record schema_record(const std::string& subject, std::int32_t version, const Sch
 // this subject, followed by the context.
 inline constexpr std::string_view kMarkSubject = "millrace-highest-id:";
 Record mark_record(std::string_view context, std::int32_t highest);
+// Such a record also keeps the fingerprint of a deleted schema. The context and the id follow.
+inline constexpr std::string_view kDeletedSubject = "millrace-deleted-id:";
 
 }  // namespace millrace::registry

@@ -5,16 +5,11 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "registry/state/subject.h"
 
 namespace millrace::registry {
 namespace {
-
-template <class Map, class Name>
-auto* entry_in(Map& map, const Name& name) {
-    const auto found = map.find(name);
-    return found == map.end() ? nullptr : &found->second;
-}
 
 std::pair<std::string, std::int32_t> target_of(std::string_view subject,
                                                const Reference& reference) {
@@ -60,7 +55,7 @@ void State::note_spelling(const Key& key, std::string_view text, bool is_tombsto
 }
 
 Status State::apply_schema(const Key& key, std::optional<std::string_view> text) {
-    if (auto* const cleared = entry_in(x_cleared, key.subject)) {
+    if (auto* const cleared = find_value(x_cleared, key.subject)) {
         cleared->erase(key.version);
     }
     if (!text) {
@@ -97,6 +92,9 @@ Status State::apply_other(const Key& key, std::optional<std::string_view> text) 
     if (!text && is_setting) {
         settings.erase(key.subject);
     }
+    if (text && key.type == KeyType::noop && key.subject.starts_with(kDeletedSubject)) {
+        x_marks.take_fingerprint(key.subject, *text);
+    }
     if (!text || (key.type == KeyType::noop && !key.subject.starts_with(kMarkSubject))) {
         return {};
     }
@@ -112,10 +110,13 @@ Status State::apply_other(const Key& key, std::optional<std::string_view> text) 
         if (const std::string* const name = text_in(value, "context")) {
             x_contexts.try_emplace(name->starts_with('.') ? *name : "." + *name);
         }
-    } else if (Versions* const versions = entry_in(x_subjects, key.subject)) {
+    } else if (Versions* const versions = find_value(x_subjects, key.subject)) {
         const std::int32_t last = number_in(value, "version").value_or(0);
         for (Version& version : *versions) {
-            version.is_deleted = version.is_deleted || version.number <= last;
+            if (version.number <= last) {
+                version.is_deleted = true;
+                x_marks.take_deleted(context_of(key.subject), version.id, *version.content);
+            }
         }
     }
     return {};
@@ -135,6 +136,9 @@ void State::add_version(const Key& key, SchemaValue value) {
             x_guids.emplace(content->guid, &identified);
         }
         identified = {.context = context, .id = value.id, .content = std::move(content)};
+    }
+    if (value.is_deleted) {
+        x_marks.take_deleted(context, value.id, *identified.content);
     }
     const VersionName name{subject, key.version};
     identified.uses.push_back(name);
@@ -197,7 +201,7 @@ void State::clear_deleted(const std::string& subject) {
 }
 
 const Versions* State::versions(std::string_view subject) const {
-    return entry_in(x_subjects, subject);
+    return find_value(x_subjects, subject);
 }
 
 const Version* State::version(std::string_view subject, std::int32_t number) const {
@@ -210,8 +214,8 @@ const Version* State::version(std::string_view subject, std::int32_t number) con
 }
 
 const Identified* State::by_id(std::string_view context, std::int32_t id) const {
-    const Ids* const ids = entry_in(x_contexts, context);
-    return ids == nullptr ? nullptr : entry_in(*ids, id);
+    const Ids* const ids = find_value(x_contexts, context);
+    return ids == nullptr ? nullptr : find_value(*ids, id);
 }
 
 const Identified* State::by_content(std::string_view context, const Content& content) const {
@@ -233,30 +237,24 @@ std::vector<const Identified*> State::by_guid(const Guid& guid) const {
 }
 
 std::vector<VersionName> State::referrers(const std::string& subject, std::int32_t number) const {
-    const auto* const names = entry_in(x_referrers, std::pair(subject, number));
-    return names == nullptr ? std::vector<VersionName>()
-                            : std::vector<VersionName>(names->begin(), names->end());
+    return to_vector<VersionName>(value_or(x_referrers, std::pair(subject, number), {}));
 }
 
 const OrderedJson* State::setting(KeyType type, std::string_view subject) const {
-    return entry_in(type == KeyType::config ? x_configs : x_modes, subject);
+    return find_value(type == KeyType::config ? x_configs : x_modes, subject);
 }
 
 void State::add_tombstones(const Key& key, std::vector<Record>& records) const {
     const std::string ours = key.to_string();
-    if (const auto* const spellings = entry_in(x_foreign_keys, ours)) {
-        for (const std::string& spelling : *spellings) {
-            records.push_back({spelling, std::nullopt});
-        }
+    for (const std::string& spelling : value_or(x_foreign_keys, ours, {})) {
+        records.push_back({spelling, std::nullopt});
     }
     records.push_back({ours, std::nullopt});
 }
 
 void State::add_cleared(const std::string& subject, std::vector<Record>& records) const {
-    if (const auto* const numbers = entry_in(x_cleared, subject)) {
-        for (const std::int32_t number : *numbers) {
-            add_tombstones({KeyType::schema, subject, number}, records);
-        }
+    for (const std::int32_t number : value_or(x_cleared, subject, {})) {
+        add_tombstones({KeyType::schema, subject, number}, records);
     }
 }
 

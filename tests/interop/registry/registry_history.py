@@ -14,6 +14,8 @@ from harness.servers.sites import COMPACTED
 
 NOTE = {"name": "note", "type": ["null", "string"], "default": None}
 WRONG = {"name": "name", "type": "string", "default": None}
+PART = {"name": "part", "type": "Part"}
+LATEST_PART = {"references": [{"name": "Part", "subject": "Part", "version": -1}]}
 
 
 def record(*fields, name="Order", **more):
@@ -81,6 +83,7 @@ STORED = {name: versions[0] for name, versions in (FAULTY | SPELLINGS).items()} 
 def stored_records():
     versions = [(name, 1, content) for name, content in STORED.items()]
     versions += [("both", number, content) for number, content in enumerate(SPELLINGS["oneof"], 1)]
+    versions += [("Part", 1, avro(name="Part")), ("floating", 1, avro(PART) | LATEST_PART)]
     for number, (subject, version, content) in enumerate(versions, 1):
         yield {"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1}, {"id": number, **content}
     yield {"keytype": "CONFIG", "subject": "ruled", "magic": 0}, {"defaultRuleSet": {"domainRules": []}}
@@ -118,6 +121,8 @@ def meanings(api, equal):
         equal(f"{name}: another order is the same version", (api.find(name, other), api.add(name, other)), (1, 1))
     equal("two stored spellings keep their versions",
           [api.find("both", one | {"schema": one["schema"] + "\n"}) for one in SPELLINGS["oneof"]], [1, 2])
+    equal("a stored reference to the latest version is found, and evolves",
+          (api.find("floating", avro(PART) | LATEST_PART), api.add("floating", avro(PART, NOTE) | LATEST_PART)), (1, 2))
     api.add("order", proto("message A {} message B {}"))
     equal("the order of messages counts", api.find("order", proto("message B {} message A {}")), 40403)
     for name in "Money", "Tax":
@@ -163,6 +168,14 @@ def history(api, equal):
         equal(f"{name}: it evolves, and is still guarded", [api.add(name, one) for one in later], [2, 40901, 42201])
         equal(f"{name}: a new subject needs the switch", (api.add(f"new-{name}", stored), api.add(f":.lax:{name}", stored)), (42201, 1))
         equal(f"{name}: it is imported", api.add(f":.import:{name}", stored | {"id": number, "version": 4}), 4)
+
+
+def deleted_ids(api, equal):
+    api.add(":.gone:a", avro())
+    for query in "", "?permanent=true":
+        api.ask("DELETE /subjects/:.gone:a" + query)
+    api.ask("PUT /mode/:.gone:", {"mode": "IMPORT"})
+    equal("a deleted id takes only its own schema", [api.add(":.gone:b", one | {"id": 1}) for one in (avro(NOTE), avro())], [42205, 1])
 
 
 def rollback(api, equal):
@@ -221,7 +234,7 @@ def taken_over(rig):
     site.create("_schemas", settings=COMPACTED)
     site.send("_schemas-0", [(json.dumps(key), json.dumps(value)) for key, value in stored_records()])
     registry = Registry(rig.stack, rig.binaries, rig.folder, site.addresses)
-    for step in differences, meanings, indexes, similar_names, history, rollback, parameters, every_context:
+    for step in differences, meanings, indexes, similar_names, history, deleted_ids, rollback, parameters, every_context:
         step(Caller(registry), rig.checks.equal)
     registry.stop()
     for _ in range(2):  # the second replica forwards

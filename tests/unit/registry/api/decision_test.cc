@@ -277,6 +277,25 @@ TEST_CASE("An import keeps ids, versions and text, and overwrites nothing") {
     REQUIRE(memory.ask("GET /subjects/a/versions").body == "[4,5]");
 }
 
+TEST_CASE("An import gives a deleted id only to its own schema, also after compaction") {
+    const std::string deletion = GENERATE("DELETE /subjects/a", "DELETE /subjects/a/versions/1");
+    MemoryRegistry memory;
+    REQUIRE(add(memory, "a", R"({"type": "int"})") == 1);
+    REQUIRE(memory.ask("PUT /mode?force=true", R"({"mode":"IMPORT"})").status == 200);
+    REQUIRE(memory.ask(deletion).status == 200);
+    if (GENERATE(false, true)) {
+        REQUIRE(memory.ask(deletion + "?permanent=true").status == 200);
+    } else {  // as another registry purges it
+        REQUIRE(memory.append({Key{KeyType::schema, "a", 1}.to_string(), std::nullopt}));
+        REQUIRE(add(memory, "c", R"("null")", R"(,"id":9)") == 9);
+    }
+    memory.compact_and_restart();
+    REQUIRE(add(memory, "b", R"("long")", R"(,"id":1)") == 42205);
+    REQUIRE(add(memory, ":.x:b", R"("long")", R"(,"id":1)") == 1);
+    REQUIRE(add(memory, "b", R"({"type": "int"})", R"(,"id":1)") == 1);
+    REQUIRE(memory.state.marks().unstored().empty());
+}
+
 TEST_CASE("Rights on a subject are those on its topic, also behind an alias") {
     REQUIRE(topic_of(":.x:shop.orders-value") == "shop.orders");
     REQUIRE(topic_of("acme/money.proto") == "acme_money.proto");
