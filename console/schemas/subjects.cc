@@ -77,11 +77,7 @@ std::set<std::int64_t> numbers_in(const json& answer) {
 }
 
 json number_list(const json& answer) {
-    json list = json::array();
-    for (const std::int64_t number : numbers_in(answer)) {
-        list.push_back(number);
-    }
-    return list;
+    return numbers_in(answer);
 }
 
 json level_name(const json& answer) {
@@ -110,7 +106,7 @@ Status encode_by(const registry::SchemaAnswer& latest, const Result<registry::Lo
     record.properties.erase(part + ".serializer");
     if (!is_key) {
         record.properties["use.schema.id"] = std::to_string(latest.id);
-        record.properties["value.schema.full.name"] = codec->type_name(indexes);
+        record.properties["value.schema.full.name"] = codec->type_name(indexes, "");
     }
     return {};
 }
@@ -213,8 +209,9 @@ void Subjects::encode(const CallPtr& call, const ChangeRequest& change,
     begin(call, "/subjects", [=, this](const InquiryPtr& inquiry, const json& answer) {
         std::set<std::string> names;
         for (const json& one : answer) {
-            if (is_subject_of(view_at(one, {}), change.topic)) {
-                names.emplace(view_at(one, {}));
+            if (const auto name = view_at(one, {}); is_subject_of(name, change.topic)) {
+                // The URL of a context lists its subjects with their prefix.
+                names.emplace(name.substr(urls().contains("/contexts/") ? name.rfind(':') + 1 : 0));
             }
         }
         const bool encodes_key = names.erase(change.topic + "-key") > 0 && change.key;

@@ -74,7 +74,7 @@ class AvroCodec final : public Codec {
     Result<std::string> encode(std::string_view json, const EncodeOptions& options) const override {
         return avro::write_datum(*x_model.root, json, options);
     }
-    std::string type_name(const MessageIndexes&) const override {
+    std::string type_name(const MessageIndexes&, std::string_view) const override {
         return x_model.root->is_named() ? x_model.root->name.full() : "";
     }
 

@@ -191,7 +191,7 @@ class JsonCodec final : public Codec {
         return without_spaces(json);
     }
 
-    std::string type_name(const MessageIndexes&) const override {
+    std::string type_name(const MessageIndexes&, std::string_view) const override {
         constexpr std::size_t kTitleBytesMax = 1024;
         const OrderedJson* const title = x_documents.root().value->find("title");
         return title != nullptr && title->is_string() && title->text.size() <= kTitleBytesMax

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/collections.h"
+#include "registry/protobuf/file_set.h"
 #include "registry/protobuf/library.h"
 
 namespace millrace::registry::protobuf {
@@ -17,18 +19,15 @@ using Member = pb::FieldDescriptor;
 
 // Scalar types can stand for each other if this gives the same type for them.
 Member::Type family_of(const Member& field) {
-    constexpr std::pair<Member::Type, Member::Type> kRelatives[] = {
+    using Relative = std::pair<Member::Type, Member::Type>;
+    const std::initializer_list<Relative> relatives = {
         {Member::TYPE_INT64, Member::TYPE_INT32},     {Member::TYPE_UINT32, Member::TYPE_INT32},
         {Member::TYPE_UINT64, Member::TYPE_INT32},    {Member::TYPE_BOOL, Member::TYPE_INT32},
         {Member::TYPE_ENUM, Member::TYPE_INT32},      {Member::TYPE_SINT64, Member::TYPE_SINT32},
         {Member::TYPE_BYTES, Member::TYPE_STRING},    {Member::TYPE_SFIXED32, Member::TYPE_FIXED32},
         {Member::TYPE_SFIXED64, Member::TYPE_FIXED64}};
-    for (const auto& [type, family] : kRelatives) {
-        if (type == field.type()) {
-            return family;
-        }
-    }
-    return field.type();
+    const auto* const row = find_by(relatives, field.type(), &Relative::first);
+    return row != nullptr ? row->second : field.type();
 }
 
 std::string_view kind_of(const Member& field) {
@@ -64,10 +63,7 @@ class Comparison {
                        writer.package(), reader.package()));
             return std::move(found_);
         }
-        // The records of a file that only passes on an import are the messages of that import.
-        const bool is_wrapper =
-            writer.message_type_count() == 0 && writer.public_dependency_count() == 1;
-        const pb::FileDescriptor& declaring = is_wrapper ? *writer.public_dependency(0) : writer;
+        const pb::FileDescriptor& declaring = file_of_records(writer);
         for (int i = 0; i < declaring.message_type_count(); ++i) {
             match(*reader.pool(), *declaring.message_type(i));
         }

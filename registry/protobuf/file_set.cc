@@ -140,6 +140,9 @@ class Loader {
             reduce_to_outline(source.proto);
             file = build(source, errors);
         }
+        for (int at = 0; file && is_text && at < source.proto.message_type_size(); ++at) {
+            note_implied_entries(source.proto.message_type(at), *(*file)->message_type(at));
+        }
         importers_.pop_back();
         return in_file(name, std::move(file));
     }
@@ -174,6 +177,16 @@ class Loader {
             return result;
         }
         return with_context("in the import " + unicode::excerpt(name), std::move(result));
+    }
+
+    // The parser leaves the option uninterpreted where the text has it.
+    void note_implied_entries(const pb::DescriptorProto& parsed, const pb::Descriptor& built) {
+        if (parsed.options().map_entry()) {
+            files_.implied_entries.insert(built.full_name());
+        }
+        for (int at = 0; at < parsed.nested_type_size(); ++at) {
+            note_implied_entries(parsed.nested_type(at), *built.nested_type(at));
+        }
     }
 
     // Returns whether it was a .proto file. Base64 has none of the punctuation of one.

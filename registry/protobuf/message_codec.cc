@@ -3,24 +3,20 @@
 #include <fmt/format.h>
 #include <google/protobuf/descriptor.pb.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace millrace::registry::protobuf {
 namespace {
 
-// Serializers count the hidden messages of maps, except for Java's with normalize.schemas. No
-// record is such a message, so an index that leads to one was counted without them.
-const pb::Descriptor* nested_at(const pb::Descriptor& outer, std::int32_t index) {
-    if (index < outer.nested_type_count() && !is_map_entry(*outer.nested_type(index))) {
-        return outer.nested_type(index);
-    }
-    for (int at = 0; at < outer.nested_type_count(); ++at) {
-        index -= is_map_entry(*outer.nested_type(at)) ? 0 : 1;
-        if (index < 0) {
-            return outer.nested_type(at);
-        }
-    }
-    return nullptr;
+bool declares_fields(const pb::Descriptor& type, std::string_view payload) {
+    Conversion work;
+    std::vector<WireField> fields;
+    const auto is_declared = [&](const WireField& one) {
+        const FieldType* const field = type.FindFieldByNumber(one.number);
+        return field != nullptr && (one.type == wire_type_of(*field) || field->is_packable());
+    };
+    return scan_fields(payload, work, fields) && std::ranges::all_of(fields, is_declared);
 }
 
 class ProtobufCodec final : public Codec {
@@ -29,13 +25,13 @@ class ProtobufCodec final : public Codec {
 
     Result<std::string> decode(std::string_view payload, const MessageIndexes& indexes,
                                const DecodeOptions& options) const override {
-        return read_message(*TRY(message_at(indexes)), payload, options);
+        return read_message(*TRY(message_of(indexes, payload)), payload, options);
     }
     Result<std::string> encode(std::string_view json, const EncodeOptions& options) const override {
-        return write_message(*TRY(message_at(options.indexes)), json);
+        return write_message(*TRY(message_of(options.indexes, "")), json);
     }
-    std::string type_name(const MessageIndexes& indexes) const override {
-        const auto type = message_at(indexes);
+    std::string type_name(const MessageIndexes& indexes, std::string_view payload) const override {
+        const auto type = message_of(indexes, payload);
         return type ? (*type)->full_name() : "";
     }
 
@@ -44,26 +40,58 @@ class ProtobufCodec final : public Codec {
             return MessageIndexes{0};
         }
         const pb::Descriptor* type = x_files.pool->FindMessageTypeByName(std::string(full_name));
-        if (type == nullptr || type->file() != x_files.root || is_map_entry(*type)) {
+        if (type == nullptr || type->file() != &x_file || is_map_entry(*type)) {
             return fail(Errc::not_found,
                         fmt::format("the schema has no message {}; its first one is {}",
-                                    unicode::excerpt(full_name), type_name({0})));
+                                    unicode::excerpt(full_name), type_name({0}, "")));
         }
         MessageIndexes indexes;
         for (; type != nullptr; type = type->containing_type()) {
+            const pb::Descriptor* const outer = type->containing_type();
             indexes.push_back(type->index());
+            for (int at = 0; outer != nullptr && at < type->index(); ++at) {
+                indexes.back() -= is_counted(*outer->nested_type(at), Count::written) ? 0 : 1;
+            }
         }
         return MessageIndexes(indexes.rbegin(), indexes.rend());
     }
 
  private:
-    Result<const pb::Descriptor*> message_at(const MessageIndexes& indexes) const {
+    // Which entries of maps an index counts. Java's reader and our writer count those that the text
+    // spells out. Go counts all, and Java's writer with normalize.schemas none.
+    enum class Count : std::uint8_t { written, all, none };
+
+    bool is_counted(const pb::Descriptor& type, Count count) const {
+        return count == Count::all || !is_map_entry(type) ||
+               (count == Count::written && !x_files.implied_entries.contains(type.full_name()));
+    }
+
+    const pb::Descriptor* message_at(const MessageIndexes& indexes, Count count) const {
         const std::int32_t first = indexes.empty() ? 0 : indexes[0];
-        const pb::Descriptor* type = first < x_files.root->message_type_count()
-                                         ? x_files.root->message_type(first)
-                                         : nullptr;
-        for (std::size_t at = 1; at < indexes.size() && type != nullptr; ++at) {
-            type = nested_at(*type, indexes[at]);
+        const auto* type =
+            first < x_file.message_type_count() ? x_file.message_type(first) : nullptr;
+        for (std::size_t level = 1; level < indexes.size() && type != nullptr; ++level) {
+            const pb::Descriptor& outer = *std::exchange(type, nullptr);
+            for (int at = 0, seen = 0; at < outer.nested_type_count() && type == nullptr; ++at) {
+                if (is_counted(*outer.nested_type(at), count) && seen++ == indexes[level]) {
+                    type = outer.nested_type(at);
+                }
+            }
+        }
+        return type != nullptr && is_map_entry(*type) ? nullptr : type;
+    }
+
+    // Another count than Java's wins only if the payload shows that it was meant.
+    Result<const pb::Descriptor*> message_of(const MessageIndexes& indexes,
+                                             std::string_view payload) const {
+        const pb::Descriptor* type = nullptr;
+        for (const Count count : {Count::written, Count::all, Count::none}) {
+            const pb::Descriptor* const other = message_at(indexes, count);
+            if (type == nullptr ||
+                (other != nullptr && other != type && !declares_fields(*type, payload) &&
+                 declares_fields(*other, payload))) {
+                type = other;
+            }
         }
         if (type == nullptr) {
             return fail(Errc::malformed,
@@ -74,6 +102,7 @@ class ProtobufCodec final : public Codec {
     }
 
     FileSet x_files;
+    const pb::FileDescriptor& x_file = file_of_records(*x_files.root);
 };
 
 }  // namespace

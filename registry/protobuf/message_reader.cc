@@ -6,6 +6,7 @@
 #include <map>
 
 #include "lib/base/base64.h"
+#include "registry/protobuf/declarations.h"
 #include "registry/protobuf/message_codec.h"
 #include "registry/schema/binary.h"
 #include "registry/schema/value_text.h"
@@ -123,13 +124,7 @@ std::string paths_of(WireFields fields) {
     std::string text;
     for (const WireField& path : fields) {
         text += text.empty() ? "" : ",";
-        char before = 0;
-        for (const char c : path.bytes) {
-            if (c != '_') {
-                text += before == '_' ? upper_case({&c, 1})[0] : c;
-            }
-            before = c;
-        }
+        text += usual_json_name(path.bytes);
     }
     return text;
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/collections.h"
 #include "registry/protobuf/budget.h"
 #include "registry/protobuf/declarations.h"
 #include "registry/protobuf/options.h"
@@ -102,10 +103,7 @@ void sort_by_name(std::vector<std::string>& options) {
     for (const std::string& option : options) {
         sorted.emplace(option.substr(0, option.find(' ')), option);
     }
-    options.clear();
-    for (auto& [name, option] : sorted) {
-        options.push_back(std::move(option));
-    }
+    options = to_vector<std::string>(sorted, [](const auto& entry) { return entry.second; });
 }
 
 // What a file or a message declares, and how much of it has been printed.

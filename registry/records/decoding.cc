@@ -30,7 +30,8 @@ Result<DecodedPart> decode_part(const RecordSchema& schema, Framed framed,
         indexes = TRY(take_message_indexes(framed));
     }
     std::string json = TRY(schema.codec->decode(framed.payload, indexes, options));
-    return DecodedPart{.json = std::move(json), .type_name = schema.codec->type_name(indexes)};
+    return DecodedPart{.json = std::move(json),
+                       .type_name = schema.codec->type_name(indexes, framed.payload)};
 }
 
 std::optional<std::string> decode_without_schema(std::string_view payload, std::size_t bytes_max) {

@@ -64,7 +64,8 @@ class Codec {
                                        const EncodeOptions& options) const = 0;
 
     // The full name of the record or message, or the title of a JSON Schema. It may be empty.
-    virtual std::string type_name(const MessageIndexes& indexes) const = 0;
+    virtual std::string type_name(const MessageIndexes& indexes,
+                                  std::string_view payload) const = 0;
     // An empty name stands for the first message. Errors: not_found.
     virtual Result<MessageIndexes> find_message(std::string_view /*full_name*/) const {
         return MessageIndexes{};

@@ -135,7 +135,12 @@ class PartEncoder {
         if (x_prefix.empty()) {
             const registry::SchemaId id =
                 TRY(with_context("subject " + unicode::excerpt(x_subject), find_id()));
-            x_prefix = TRY(registry::frame_prefix(id, x_options.indexes));
+            registry::MessageIndexes indexes = x_options.indexes;
+            if (indexes.size() > 1) {  // the text of the id may spell its maps otherwise
+                const auto stored = TRY(x_session.schema_of({id, x_subject})).codec;
+                indexes = TRY(stored->find_message(x_schema.codec->type_name(indexes, "")));
+            }
+            x_prefix = TRY(registry::frame_prefix(id, indexes));
         }
         if (x_uses_header) {
             headers.push_back({registry::schema_header_of(x_part), as_bytes(x_prefix)});
@@ -253,7 +258,7 @@ class PartEncoder {
                 "classes cannot be loaded; there are Confluent's TopicNameStrategy, RecordNameStrategy and TopicRecordNameStrategy");
         }
         const std::string record =
-            x_schema.codec == nullptr ? "" : x_schema.codec->type_name(x_options.indexes);
+            x_schema.codec == nullptr ? "" : x_schema.codec->type_name(x_options.indexes, "");
         if (record.empty()) {
             return refuse(kName, "it needs a schema with a name or a title");
         }

@@ -178,6 +178,10 @@ class Walk:
             self.equal("its command does the same", newest(), wanted)
         refused = console.post("send-record", topic="orders", key='""', value='{"id":"x"}', apply=True)
         self.equal("a value that does not fit is not sent", ("field id" in refused["error"]["message"], newest()), (True, cases[-1][1]))
+        self.register(":.team:orders-key", '"int"')
+        console = self.start_console("--registry", self.registry.url + "/contexts/.team", "--allow-changes")
+        console.post("send-record", topic="orders", key="7", apply=True)
+        self.equal("the URL of a context has its subjects", newest(), [("AVRO", "7"), None])
 
     def filters(self):
         page = self.page

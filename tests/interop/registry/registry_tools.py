@@ -7,6 +7,7 @@ import base64
 import http.server
 import json
 import os
+import re
 import socket
 import ssl
 import subprocess
@@ -118,6 +119,14 @@ def entries_of_maps(rig):
         rig.checks.equal("the first is stored as it is, and the records of both are read",
                          ("MEntry" in stored, tools.consume("protobuf", topic, 2)[0]),
                          (topic == "entry", [ONE] * 2))
+    tools.produce("protobuf", "map", [ONE], spellings[0], "value.schema.full.name=A.B", "normalize.schemas=true")
+    for topic_record in tools.read("map", 3):
+        value = topic_record.value
+        text = tools.registry.ask(f"GET /schemas/ids/{int.from_bytes(value[1:5], 'big')}")["schema"]
+        rig.checks.equal("Java finds the message by its place in the text", re.findall(r"message (\w+)", text)[1:][value[7] // 2], "B")
+    money = '{"currencyCode":"EUR","units":"1","nanos":0}'
+    tools.produce("protobuf", "passed", [money], 'value.schema=syntax = "proto3"; import public "google/type/money.proto";')
+    rig.checks.equal("a file may only pass on the messages of its import", tools.consume("protobuf", "passed", 1)[0], [money])
 
 
 def doubling(levels):

@@ -193,6 +193,23 @@ TEST_CASE("Protobuf is printed with its defaults, in the order of the numbers") 
                 .readable("{'d':{'value':'BNI=','scale':2}}") == "{'d':12.34}");
 }
 
+TEST_CASE("An index counts the entries of maps that the text spells out") {
+    const auto codec =
+        proto(
+            "map<bool,M> a=1; repeated BEntry b=2;"
+            "message BEntry { option map_entry=true; bool key=1; M value=2; }"
+            "message Paid { int32 n=1; int32 tip=2; } message Refunded { int32 n=1; }")
+            .schema.codec;
+    REQUIRE(codec->find_message("M.Paid").value() == MessageIndexes{0, 1});
+    REQUIRE(codec->type_name({0, 2}, "\x08\1") == "M.Refunded");
+    REQUIRE(codec->type_name({0, 2}, "\x18\1") == "M.Refunded");
+    // These were counted with all entries, or with none.
+    REQUIRE(codec->type_name({0, 2}, "\x10\1") == "M.Paid");
+    REQUIRE(codec->type_name({0, 3}, "") == "M.Refunded");
+    REQUIRE(codec->type_name({0, 0}, "") == "M.Paid");
+    REQUIRE(!codec->decode("", {0, 4}, {}));
+}
+
 TEST_CASE("Protobuf merges messages, and keeps the last member of a oneof") {
     const Tried tried = proto("M m=1; oneof o { int32 a=2; int32 b=3; } optional int32 c=4;");
     REQUIRE(tried.decode("\x0a\2\x10\1\x0a\2\x20\2\x18\1\x10\2") == "{'m':{'a':1,'c':2},'a':2}");
