@@ -55,11 +55,11 @@ Result<Prepared> prepare_source(const SourceAccess& access, const SettingMap& pl
         }
         kafka::ClientOptions& client = prepared.source.client;
         const std::string mechanism(java::trim(find("sasl.mechanism").value_or("GSSAPI")));
-        if (mechanism == kIamMechanism) {
+        if (mechanism == object_store::kIamMechanism) {
             const bool is_verified = prepared.tls && prepared.tls->verify_server_name;
             const sasl::JaasEntry entry = TRY(sasl::parse_jaas_entry(*find("sasl.jaas.config")));
-            client.login =
-                TRY(make_iam_login(runtime.loop, entry, is_verified ? access.aws : nullptr));
+            client.login = TRY(object_store::make_iam_login(runtime.loop, entry,
+                                                            is_verified ? access.aws : nullptr));
             return prepared;
         }
         client.login =

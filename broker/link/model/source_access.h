@@ -3,11 +3,11 @@
 
 #include <functional>
 
-#include "broker/link/model/iam_login.h"
 #include "broker/link/model/link_settings.h"
 #include "broker/link/partition/link_feed.h"
 #include "broker/settings/broker_config.h"
 #include "lib/jobs/job.h"
+#include "lib/object_store/iam_login.h"
 
 namespace millrace::broker::link {
 
@@ -26,7 +26,7 @@ struct SourceAccess {
     runtime::Runtime runtime;
     const settings::BrokerConfig& config;
     runtime::ThreadGroup logins = runtime.disk.new_group("link-logins", 2);
-    OpenedIdentity aws = open_aws_identity(runtime, config.in_force());
+    object_store::OpenedIdentity aws = object_store::open_aws_identity(runtime, config.in_force());
 
     jobs::Future<SettingMap> encrypt(const SettingMap& plain) const;
     jobs::Future<PlainSettings> decrypt(const SettingMap& stored) const;

@@ -2,6 +2,7 @@
 
 #include "cli/frame/event_runner.h"
 #include "lib/base/java_values.h"
+#include "lib/object_store/iam_login.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/sasl/jvm_flags.h"
 #include "lib/sasl/kafka_properties.h"
@@ -13,6 +14,15 @@ namespace {
 class ToolLogin final : public sasl::Login {
  public:
     Status open(std::string_view mechanism, const sasl::KafkaProperties& properties) {
+        if (mechanism == object_store::kIamMechanism) {
+            const auto entry =
+                sasl::parse_jaas_entry(properties.find("sasl.jaas.config").value_or(""));
+            x_login = TRY(object_store::make_iam_login(
+                x_runner.loop(), TRY(with_context("sasl.jaas.config", entry)),
+                fail(Errc::invalid_argument,
+                     "sasl.jaas.config: a tool needs awsAccessKeyId and awsSecretAccessKey")));
+            return {};
+        }
         x_login = TRY(sasl::make_kafka_login(x_runner.loop(), x_runner.network(), *x_files,
                                              mechanism, properties));
         return {};

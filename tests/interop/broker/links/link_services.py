@@ -127,7 +127,13 @@ def own_keys(rig):
     service.check_refused(target, service.iam(keys.format("wrong", KEYS["LINK"][1])), "SASL_AUTHENTICATION_FAILED")
     service.check_refused(target, service.iam('awsProfileName="broker"'), "awsProfileName")
     service.check_refused(target, [*service.iam(), "sasl.mechanism=PLAIN"], "PlainLoginModule")
-    service.check_copies(target, "own", service.iam(keys.format(*KEYS["LINK"])))
+    link, file = service.check_copies(target, "own", service.iam(keys.format(*KEYS["LINK"]))), rig.folder / "source.properties"
+    link.run("promote")
+    target.write("own-0", "back")
+    link.run("copy-back", "--source-config", file)
+    rig.checks.equal("copy-back logs in with the same file", service.site.values("own-0"), ["own", "back"])
+    file.write_text("\n".join(service.iam()))
+    rig.checks.check("it asks for missing keys", "needs awsAccessKeyId" in link.run("copy-back", "--source-config", file, status=1))
 
 
 def brokers_keys(rig):

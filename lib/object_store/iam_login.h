@@ -6,7 +6,7 @@
 #include "lib/sasl/jaas.h"
 #include "lib/sasl/mechanism.h"
 
-namespace millrace::broker::link {
+namespace millrace::object_store {
 
 inline constexpr std::string_view kIamMechanism = "AWS_MSK_IAM";
 
@@ -20,4 +20,4 @@ OpenedIdentity open_aws_identity(const runtime::Runtime& runtime, const Config& 
 Result<std::unique_ptr<sasl::Login>> make_iam_login(runtime::Loop& loop, sasl::JaasEntry entry,
                                                     const OpenedIdentity& of_broker);
 
-}  // namespace millrace::broker::link
+}  // namespace millrace::object_store

@@ -1,4 +1,4 @@
-#include "broker/link/model/iam_login.h"
+#include "lib/object_store/iam_login.h"
 
 #include <fmt/format.h>
 
@@ -11,13 +11,13 @@
 #include "lib/object_store/routes.h"
 #include "lib/sasl/plain.h"
 
-namespace millrace::broker::link {
+namespace millrace::object_store {
 
 struct AwsIdentity {
     std::vector<std::string> hosts;
     std::string_view prefix;  // of its settings
-    object_store::Routes routes;
-    std::optional<object_store::CredentialSource> keys = std::nullopt;
+    Routes routes;
+    std::optional<CredentialSource> keys = std::nullopt;
 
     // A resolver would end a name at a zero byte, so only plain names match a pattern.
     bool may_sign_for(const std::string& host) const {
@@ -53,7 +53,7 @@ class IamLogin final : public sasl::Login {
         } else {
             auto sign = [this, host, then = std::move(then)](const auto& keys) mutable {
                 keys ? then(exchange(host, *keys))
-                     : then(fail(object_store::named_below(x_of_broker->prefix, keys.error())));
+                     : then(fail(named_below(x_of_broker->prefix, keys.error())));
             };
             x_of_broker->keys->get(x_life.guard(std::move(sign)));
         }
@@ -61,7 +61,7 @@ class IamLogin final : public sasl::Login {
 
  private:
     std::unique_ptr<sasl::ClientExchange> exchange(const std::string& host,
-                                                   const object_store::Credentials& keys) const {
+                                                   const Credentials& keys) const {
         std::string region = "us-east-1";
         for (const std::string& label : words_of(host, ".")) {
             const bool is_region = label.find('-') == 2 && std::ranges::count(label, '-') >= 2;
@@ -71,7 +71,7 @@ class IamLogin final : public sasl::Login {
         runtime::HttpRequest request{
             .query = {{"Action", "kafka-cluster:Connect"}, {"X-Amz-Expires", "900"}},
             .headers = {{"host", host}}};
-        object_store::presign(request, keys, region, "kafka-cluster", x_loop.wall_now());
+        presign(request, keys, region, "kafka-cluster", x_loop.wall_now());
         ObjectText payload;
         payload.text("version", "2020_10_22").text("host", host).text("user-agent", "millrace");
         for (const auto& [name, value] : request.query) {
@@ -94,14 +94,14 @@ OpenedIdentity open_aws_identity(const runtime::Runtime& runtime, const Config& 
     if (hosts.empty()) {
         return nullptr;
     }
-    const auto prefix = config.family(kOwn).empty() ? object_store::kSettingPrefix : kOwn;
+    const auto prefix = config.family(kOwn).empty() ? kSettingPrefix : kOwn;
     const auto find = [&](std::string_view name) {
         return value_or(config.values(), name, {}).text;
     };
-    const auto read = object_store::read_identity(find, prefix);
-    auto routes = read ? object_store::open_routes(runtime, *read) : fail(read.error());
+    const auto read = read_identity(find, prefix);
+    auto routes = read ? open_routes(runtime, *read) : fail(read.error());
     if (!routes) {
-        return fail(object_store::named_below(prefix, routes.error()));
+        return fail(named_below(prefix, routes.error()));
     }
     auto identity = std::make_shared<AwsIdentity>(hosts, prefix, std::move(*routes));
     identity->keys.emplace(runtime, *identity->routes.to_credentials,
@@ -118,7 +118,7 @@ Result<std::unique_ptr<sasl::Login>> make_iam_login(runtime::Loop& loop, sasl::J
         if (is_key ? !has_keys : name != "awsRegion") {
             return fail(
                 Errc::invalid_argument,
-                fmt::format("sasl.jaas.config: a link cannot use {:.100}; it takes awsRegion, "
+                fmt::format("sasl.jaas.config: {:.100} is not supported; IAM takes awsRegion, "
                             "and awsAccessKeyId with awsSecretAccessKey and awsSessionToken",
                             name));
         }
@@ -127,4 +127,4 @@ Result<std::unique_ptr<sasl::Login>> make_iam_login(runtime::Loop& loop, sasl::J
     return std::make_unique<IamLogin>(loop, std::move(entry), std::move(identity));
 }
 
-}  // namespace millrace::broker::link
+}  // namespace millrace::object_store
