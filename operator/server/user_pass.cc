@@ -25,10 +25,12 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
           x_object(std::move(object)),
           x_user(std::move(user)),
           x_name(kube::ObjectName{x_user.metadata.namespace_name, x_user.metadata.name}),
-          x_status(x_user.status),
           x_authority(x_user.spec.cluster, "clients"),
           x_title(reconcile::cluster_title(x_user)),
-          x_done(std::move(done)) {}
+          x_done(std::move(done)) {
+        reconcile::screen_status(x_user);
+        x_status = x_user.status;
+    }
 
     void run() {
         x_cluster =
@@ -452,17 +454,7 @@ class UserPass : public std::enable_shared_from_this<UserPass> {
 
 void run_user_pass(World& world, const ObjectName& name, PassDone done) {
     const kube::JsonPtr object = world.caches.find("KafkaUser", name);
-    if (!object) {
-        done({});
-        return;
-    }
-    Result<api::KafkaUser> user = read_resource<api::KafkaUser>(object);
-    if (!user) {
-        done({fail(user.error()), {}});
-        return;
-    }
-    reconcile::screen_status(*user);
-    std::make_shared<UserPass>(world, object, std::move(*user), std::move(done))->run();
+    start_pass<api::KafkaUser, UserPass>(world, object, std::move(done));
 }
 
 }  // namespace millrace::kube_operator::server

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "operator/reconcile/cluster/restart_gate.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
@@ -61,9 +62,7 @@ std::string removal_blocker(const ClusterInput& input) {
 }
 
 const api::Rebalance* find_rebalance(const ClusterInput& input, const std::string& name) {
-    const auto found = std::ranges::find_if(
-        input.rebalances, [&name](const api::Rebalance& one) { return one.metadata.name == name; });
-    return found == input.rebalances.end() ? nullptr : &*found;
+    return find_by(input.rebalances, name, [](const auto& one) { return one.metadata.name; });
 }
 
 struct Brokers {

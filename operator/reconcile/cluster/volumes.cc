@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/rebalance/planner.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -16,12 +17,8 @@ using resources::Volume;
 
 // Null when the broker has not said it in this pass.
 const DirectoryDrain* find_drain(const ClusterInput& input, const Node& node, std::int64_t id) {
-    const auto broker = input.answers.drains.find(node.id);
-    if (broker == input.answers.drains.end()) {
-        return nullptr;
-    }
-    const auto found = broker->second.find(resources::log_directory(id));
-    return found == broker->second.end() ? nullptr : &found->second;
+    const auto* drains = find_value(input.answers.drains, node.id);
+    return drains == nullptr ? nullptr : find_value(*drains, resources::log_directory(id));
 }
 
 // The pod of the node, if it stays and mounts the volume.

@@ -1,14 +1,12 @@
 #include "operator/reconcile/nodes/claim_marks.h"
 
+#include "lib/base/collections.h"
+
 namespace millrace::kube_operator::reconcile {
 
 std::string mark_of(const NodeKnowledge& known, const resources::Node& node, std::string_view key) {
-    const auto claim = known.claims.find(resources::claim_name(node));
-    if (claim == known.claims.end()) {
-        return "";
-    }
-    const auto mark = claim->second.marks.find(std::string(key));
-    return mark == claim->second.marks.end() ? "" : mark->second;
+    const auto* claim = find_value(known.claims, resources::claim_name(node));
+    return claim == nullptr ? "" : value_or(claim->marks, std::string(key), "");
 }
 
 void set_mark(const NodeKnowledge& known, const resources::Node& node, std::string_view key,

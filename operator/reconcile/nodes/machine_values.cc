@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/nodes/nodes.h"
@@ -15,11 +16,6 @@ using MachineValues = std::map<std::string, std::string>;
 
 // Marks values that were chosen without the Node.
 constexpr const char* kAssumedVariable = "MILLRACE_MACHINE_ASSUMED";
-
-std::string value_or_empty(const MachineValues& values, std::string_view key) {
-    const auto found = values.find(std::string(key));
-    return found == values.end() ? "" : found->second;
-}
 
 std::string address_variable(const api::ListenerSpec& listener) {
     return "MILLRACE_MACHINE_" + upper_case(listener.address_type);
@@ -72,7 +68,7 @@ std::string rack_problem(const ClusterInput& input) {
         if (!machine.problem.empty()) {
             return machine.problem;
         }
-        if (machine.node && value_or_empty(machine.node->labels, spec.rack_key).empty()) {
+        if (machine.node && value_or(machine.node->labels, spec.rack_key, "").empty()) {
             return missing_label(pod, spec.rack_key);
         }
     }
@@ -83,9 +79,10 @@ std::string rack_problem(const ClusterInput& input) {
 std::string preferred_address(const PodView& pod, std::string_view preferred) {
     std::string address;
     if (pod.machine.node) {
-        address = value_or_empty(pod.machine.node->addresses, preferred);
+        address = value_or(pod.machine.node->addresses, std::string(preferred), "");
         for (const std::string_view type : api::kNodeAddressTypes) {
-            address = address.empty() ? value_or_empty(pod.machine.node->addresses, type) : address;
+            address = address.empty() ? value_or(pod.machine.node->addresses, std::string(type), "")
+                                      : address;
         }
     }
     address = address.empty() ? pod.host_ip : address;
@@ -105,7 +102,7 @@ MachineValues values_for(const ClusterInput& input, const PodView& pod) {
         if (variable != resources::kRackVariable) {
             value = preferred_address(pod, need);
         } else if (machine.node) {
-            value = value_or_empty(machine.node->labels, need);
+            value = value_or(machine.node->labels, need, "");
         } else {
             value = machine_rack(find_record(input.nodes, pod.name), nullptr);
         }
@@ -163,7 +160,7 @@ std::string give_machine_values(const ClusterInput& input, const api::BrokerPool
     }
     const PodMachine& machine = pod->machine;
     node.machine_values = values_for(input, *pod);
-    const std::string key = value_or_empty(machine.needs, resources::kRackVariable);
+    const std::string key = value_or(machine.needs, resources::kRackVariable, "");
     if (!node.machine_values.empty() || key.empty() || (!machine.node && !machine.is_denied)) {
         return "";
     }
@@ -192,13 +189,13 @@ std::string machine_host_reference(const api::ListenerSpec& listener) {
 
 std::string machine_host(const ClusterInput& input, const PodView& pod,
                          const api::ListenerSpec& listener) {
-    const std::string host = value_or_empty(values_for(input, pod), address_variable(listener));
+    const std::string host = value_or(values_for(input, pod), address_variable(listener), "");
     return host.empty() ? pod.host_ip : std::string(trim_text(host, "[]"));
 }
 
 std::string machine_rack(const api::ClusterNode* record, const PodView* pod) {
     if (pod != nullptr && (!pod->machine.values.empty() || pod->machine.needs.empty())) {
-        return value_or_empty(pod->machine.values, resources::kRackVariable);
+        return value_or(pod->machine.values, resources::kRackVariable, "");
     }
     return record == nullptr ? "" : record->status.rack;
 }

@@ -28,9 +28,7 @@ const PodView* find_pod(const std::vector<PodView>& pods, const std::string& nam
 
 const api::ClusterNode* find_record(const std::vector<api::ClusterNode>& records,
                                     const std::string& name) {
-    const auto found = std::ranges::find_if(
-        records, [&name](const api::ClusterNode& one) { return one.metadata.name == name; });
-    return found == records.end() ? nullptr : &*found;
+    return find_by(records, name, [](const api::ClusterNode& one) { return one.metadata.name; });
 }
 
 std::string restart_request(const api::Metadata& resource) {
