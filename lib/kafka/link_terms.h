@@ -5,7 +5,9 @@
 #include <initializer_list>
 #include <string_view>
 
+#include "lib/base/collections.h"
 #include "lib/base/enum_names.h"
+#include "lib/kafka/links.h"
 
 namespace millrace::kafka {
 
@@ -95,5 +97,11 @@ inline constexpr std::string_view kReverse = "reverse";
 // How long the source must stand still before a promotion completes.
 inline constexpr std::string_view kQuietTime = "promote.quiet.ms";
 }  // namespace link_setting
+
+// An empty string if the link has no such setting, or if it is a secret.
+inline std::string setting_of(const DescribeLinksResponse::Link& link, std::string_view name) {
+    const LinkSetting* setting = find_by(link.settings, name, &LinkSetting::name);
+    return setting == nullptr ? "" : setting->value.value_or("");
+}
 
 }  // namespace millrace::kafka

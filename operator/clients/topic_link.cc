@@ -120,13 +120,7 @@ kafka::ClusterClientOptions client_options() {
 }  // namespace
 
 std::string reason_of(ErrorCode code) {
-    std::string reason;
-    for (const std::string_view word : split_text(name_of(code), '_')) {
-        if (!word.empty()) {
-            reason += word.front() + lower_case(word.substr(1));
-        }
-    }
-    return reason;
+    return reconcile::camel_case(name_of(code));
 }
 
 std::size_t digest_of(const std::optional<ObservedTopic>& topic) {

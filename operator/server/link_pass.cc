@@ -3,6 +3,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/kafka/admin/link_admin.h"
+#include "lib/kafka/admin/topics.h"
 #include "operator/clients/link_settings.h"
 #include "operator/kube/json_text.h"
 #include "operator/pki/encoder_secret.h"
@@ -19,6 +20,7 @@ using kube::ObjectName;
 constexpr Duration kAfterLinkRequest = 300ms;
 // Each attempt makes the brokers log in at the source.
 constexpr Duration kAfterLinkRefusal = 5s;
+constexpr std::int32_t kMirrorDeletionMs = 8000;
 
 // The local mode has no Services, so NAME-bootstrap.NAMESPACE.svc becomes the brokers' addresses.
 Result<std::string> local_source(const World& world, std::string_view bootstrap) {
@@ -153,6 +155,21 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
         }
         if (const auto* found = find_by(*links, x_name.name, &reconcile::ObservedLink::name)) {
             x_input.observed = *found;
+            find_retained(*found);
+        }
+    }
+
+    void find_retained(const reconcile::ObservedLink& link) {
+        const Caches& caches = x_world.caches;
+        const auto retains = [&](const ObjectName& name) {
+            const kube::JsonPtr topic = caches.find("KafkaTopic", name);
+            return !topic || kube::text_at(*topic, {"spec", "deletionPolicy"}) == "Retain";
+        };
+        auto claims = caches.claims("KafkaTopic").of(x_cluster);
+        for (const reconcile::ObservedMirror& topic : link.topics) {
+            if (!caches.unread().empty() || std::ranges::any_of(claims[topic.name], retains)) {
+                x_input.retained.insert(topic.name);
+            }
         }
     }
 
@@ -179,7 +196,7 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
         for (const std::string_view name :
              {names::kTopics, names::kExcludedTopics, names::kSchemas}) {
             x_settings.erase(std::string(name));
-            if (const std::string value = reconcile::setting_of(link, name); !value.empty()) {
+            if (const std::string value = setting_of(link, name); !value.empty()) {
                 x_settings.emplace(name, value);
             }
         }
@@ -189,7 +206,12 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
         if (wanted.action == kafka::LinkAction::remove && !wanted.topics.empty()) {
             const std::string text = "Mirror " + wanted.topics + " is deleted like its source.";
             record_event(x_world, *x_object, reconcile::Announce{true, "TopicDeleted", text});
-            x_brokers->remove({wanted.topics}, [self = shared_from_this()](const auto& done) {
+            const auto* mirror =
+                find_by(x_input.observed->topics, wanted.topics, &reconcile::ObservedMirror::name);
+            auto call =
+                kafka::admin::delete_topic(mirror->name, mirror->topic_id, kMirrorDeletionMs);
+            std::move(call).send(x_brokers->client(), [self = shared_from_this()](auto each) {
+                const Status done = kafka::admin::only(std::move(each));
                 self->take_answer(done ? Status() : fail(Errc::busy, done.error().message));
             });
             return;

@@ -7,7 +7,6 @@
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/java/java_pattern.h"
-#include "lib/kafka/link_terms.h"
 #include "operator/reconcile/model/plan.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -68,17 +67,10 @@ Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view patte
     return topics;
 }
 
-std::string setting_of(const ObservedLink& link, std::string_view name) {
-    const auto found = std::ranges::find(link.settings, name, &kafka::LinkSetting::name);
-    return found == link.settings.end() ? "" : found->value.value_or("");
-}
-
-std::string link_state_name(std::string_view state) {
+std::string camel_case(std::string_view words) {
     std::string name;
-    for (const std::string_view word : split_text(state, '-')) {
-        if (!word.empty()) {
-            name.append(upper_case(word.substr(0, 1))).append(word.substr(1));
-        }
+    for (const std::string& word : words_of(words, "-_")) {
+        name.append(upper_case(word.substr(0, 1))).append(lower_case(word.substr(1)));
     }
     return name;
 }

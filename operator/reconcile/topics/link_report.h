@@ -4,7 +4,6 @@
 #include <span>
 
 #include "lib/kafka/link_terms.h"
-#include "lib/kafka/links.h"
 #include "operator/api/cluster_link.h"
 
 namespace millrace::kube_operator::reconcile {
@@ -17,11 +16,8 @@ using ObservedMirror = ObservedLink::Topic;
 using Mirrors = std::vector<const ObservedMirror*>;
 Result<Mirrors> topics_matching(const ObservedLink& link, std::string_view pattern);
 
-// An empty string if the link has no such setting, or if it is a secret.
-std::string setting_of(const ObservedLink& link, std::string_view name);
-
-// "failed-over" as a status spells it: "FailedOver".
-std::string link_state_name(std::string_view state);
+// "failed-over" or "FAILED_OVER" as a status spells it: "FailedOver".
+std::string camel_case(std::string_view words);
 
 api::LinkFigures figures_of(const ObservedLink& link);
 

@@ -101,7 +101,9 @@ std::optional<LinkRequest> next_after_deletion(const LinkInput& input) {
     const std::string& policy = input.link.spec.on_source_deletion;
     const LinkAction action = policy == "Delete" ? LinkAction::remove : LinkAction::detach;
     for (const ObservedMirror& topic : input.observed->topics) {
-        if ((policy == "Delete" || policy == "Detach") && !topic.source_change.empty() &&
+        const bool deletes = policy == "Delete" && !input.retained.contains(topic.name) &&
+                             input.cluster->spec.topic_deletion_policy != "Retain";
+        if ((deletes || policy == "Detach") && !topic.source_change.empty() &&
             topic.name != kafka::kSchemasTopic && is_following(state_of_mirror(&topic)) &&
             wants_mirrors(input, topic.name)) {
             return LinkRequest{action, topic.name};
@@ -176,7 +178,7 @@ std::optional<LinkRequest> next_promotion(const api::ClusterLinkSpec& spec,
 }
 
 api::Condition ended_readiness(const api::ClusterLinkSpec& spec, const ObservedLink& link) {
-    const std::string state = link_state_name(link.state);
+    const std::string state = camel_case(link.state);
     const bool is_promoted = kafka::link_state_of(link.state) == kafka::LinkState::promoted;
     if (spec.state == api::link_goal_of(state) || spec.state == api::LinkGoal::failed_over) {
         return condition("Ready", true, is_promoted ? "Promoted" : "FailedOver",
@@ -345,7 +347,7 @@ api::Condition plan_observed_link(const LinkInput& input, LinkPlan& plan) {
         return plan_absent_link(input, plan);
     }
     constexpr std::size_t kClusterIdMax = 253;
-    plan.status.state = link_state_name(input.observed->state);
+    plan.status.state = camel_case(input.observed->state);
     plan.status.source_cluster_id = input.observed->source_cluster_id.substr(0, kClusterIdMax);
     plan.status.figures = figures_of(*input.observed);
     std::erase_if(plan.status.failed_over, [&input](const std::string& pattern) {

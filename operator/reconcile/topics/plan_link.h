@@ -35,6 +35,7 @@ struct LinkInput {
     std::string settings_version;              // of the wanted settings; empty: they are unknown
     std::optional<api::Condition> settings_obstacle;  // why they cannot be sent now
     WallTime now;
+    std::set<std::string> retained{};  // mirrors for which a KafkaTopic says Retain, or may say so
 };
 
 struct LinkRequest {

@@ -201,11 +201,17 @@ class Git(Life):
         self.change("Mirroring", excludeTopics="d")
 
     def deletion(self):
-        self.cluster.apply(resource("KafkaTopic", "new-b", clusterRef={"name": "new"}, topicName="b"))
+        def declare(policy):
+            self.cluster.apply(resource("KafkaTopic", "new-b", clusterRef={"name": "new"}, topicName="b", deletionPolicy=policy))
+
+        declare("Retain")
         self.says("ktp/new-b", "Mirrored")
         self.cluster.kubectl("delete", "ktp/old-b")
         self.says("ktp/new-b", "PartitionsStopped")
-        self.change("Mirroring", onSourceDeletion="Delete")
+        self.change("PartitionsStopped", onSourceDeletion="Delete")
+        self.wait_copy("b", "first")
+        declare("Delete")
+        self.says("clk/old", "Mirroring")
         self.wait(lambda: not self.has("b"), "the copy is deleted")
         self.topic("b", "anew")
         self.wait_copy("b", "anew")

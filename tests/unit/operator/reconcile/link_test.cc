@@ -293,6 +293,12 @@ TEST_CASE("a deletion at the source is followed only on request, and never for t
     SECTION("the schemas") {
         input.observed->topics[1].name = "_schemas";
     }
+    SECTION("a topic that its KafkaTopic retains") {
+        input.retained = {"b"};
+    }
+    SECTION("a cluster that retains its topics") {
+        input.cluster->spec.topic_deletion_policy = "Retain";
+    }
     SECTION("a topic that accepts writes") {
         input.observed->topics[1].state = "failed-over";
     }
