@@ -10,6 +10,7 @@
 #include "lib/base/collections.h"
 #include "lib/jobs/in_parallel.h"
 #include "lib/jobs/signal.h"
+#include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
@@ -93,6 +94,11 @@ Job<> check_groups(const LinkContext& link, OffsetCopy& offsets, Findings& findi
     add_list(findings, "groups", "these differ", found->differences);
     add_list(findings, "groups",
              "the source has dropped positions of these groups, which stay here", found->gone);
+    if (offsets.misses_unstarted_groups()) {
+        findings.push_back(
+            {"groups", false,
+             "the settings of queues that have not started are not copied, for which the link's user needs DescribeConfigs on the cluster"});
+    }
     if (!found->conflicts.empty()) {
         findings.push_back({"groups", true, summary_of(found->conflicts)});
     }
@@ -130,6 +136,24 @@ Job<> check_grants(LinkContext& link, Findings& findings) {
         }
     }
     add_list(findings, "differences", "these stay as they are here", link.all_differences());
+    if (!link.settings.copies_acls) {
+        co_return {};
+    }
+    // Kafka lists this setting only if it is set, and then hides its value.
+    const std::string name = "allow.everyone.if.no.acl.found";
+    const std::string id = std::to_string(link.metadata->brokers.begin()->first);
+    const admin::ConfigQuery query{{admin::ConfigType::broker, id}, std::vector{name}};
+    const auto found = admin::only(co_await link.ask_source(admin::describe_configs({query})));
+    const std::string theirs = !found ? "unknown without DescribeConfigs on the cluster"
+                               : found->empty()
+                                   ? "false"
+                                   : found->front().value.value_or("set to a hidden value");
+    const bool here = link.controls.services.config.values().allow_without_acl;
+    if (theirs != fmt::to_string(here)) {
+        findings.push_back(
+            {"acls", false,
+             fmt::format("{} is {} here; at the source it is {:.100}", name, here, theirs)});
+    }
     co_return {};
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/link/copy/group_settings_copy.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::link {
@@ -154,12 +155,8 @@ OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
 }
 
 std::vector<LinkStatus> LinkControl::snapshot(bool with_partitions) const {
-    std::vector<LinkStatus> links;
-    links.reserve(x_running.size());
-    for (const auto& [name, running] : x_running) {
-        links.push_back(running.runner->status(with_partitions));
-    }
-    return links;
+    return to_vector<LinkStatus>(
+        x_running, [&](const auto& one) { return one.second.runner->status(with_partitions); });
 }
 
 Job<kafka::DescribeLinksResponse> LinkControl::describe(kafka::DescribeLinksRequest request) {
@@ -175,6 +172,7 @@ Job<kafka::DescribeLinksResponse> LinkControl::describe(kafka::DescribeLinksRequ
         Made shared = CO_TRY(co_await read_made(x_znodes, link.name, MadeKind::acls));
         shared.merge(CO_TRY(co_await read_made(x_znodes, link.name, MadeKind::quotas)));
         link.shared_grants.assign(shared.begin(), shared.end());
+        link.group_changes = group_changes(x_controls.services.config);
     }
     co_return kafka::DescribeLinksResponse{.links = std::move(links), .has_host_ranges = true};
 }

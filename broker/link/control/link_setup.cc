@@ -27,12 +27,6 @@ std::unexpected<Error> refuse_link(std::string why) {
     return fail(Errc::invalid_argument, std::move(why));
 }
 
-std::string_view pattern_of(const LinkStatus& link) {
-    const auto found =
-        std::ranges::find(link.settings, kafka::link_setting::kTopics, &kafka::LinkSetting::name);
-    return found == link.settings.end() || !found->value ? std::string_view() : *found->value;
-}
-
 std::vector<std::string> mirrors_of(const Controls& controls, const std::string& link,
                                     const std::vector<std::string>& coming) {
     auto names = to_set<std::string>(coming);
@@ -330,7 +324,8 @@ Status LinkSetup::judge_source(Trial& trial, const SourceLinks& source_links) co
         !trial.present || value_or(trial.present->settings, key, "") != trial.plain.at(key);
     for (const LinkStatus& link : source_links) {
         if (leads_back(link, services.cluster_id) && trial.choice.existing.empty() &&
-            is_new_pattern && pattern_of(link) == trial.plain.at(key)) {
+            is_new_pattern &&
+            setting_of(link, kafka::link_setting::kTopics) == trial.plain.at(key)) {
             return refuse_link(
                 fmt::format("the links would form a circle: the source's link {:.64} "
                             "copies the same topics from this cluster",

@@ -8,7 +8,6 @@
 #include "broker/log/format/key_offsets.h"
 #include "lib/base/collections.h"
 #include "lib/kafka/admin/cluster.h"
-#include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/admin/users.h"
 
 namespace millrace::broker::link {
@@ -28,11 +27,7 @@ Job<bool> ask_for_host_ranges(const LinkContext& link) {
     if (const int level = CO_TRY(co_await link.ask_source(admin::metadata_version())); level > 0) {
         co_return level >= kKafkaWithRanges;
     }
-    auto call = admin::make_call<bool>(kafka::TheController{}, kafka::DescribeLinksRequest(),
-                                       &kafka::DescribeLinksResponse::has_host_ranges);
-    call.envelope.needs = kafka::Feature::link;
-    const Result<bool> has = co_await link.ask_source(std::move(call));
-    co_return has || has.error().code != Errc::unsupported ? has : Result<bool>(false);
+    co_return CO_TRY(co_await link.ask_opposite_links(false)).has_host_ranges;
 }
 
 class AclGrants final : public GrantKind {

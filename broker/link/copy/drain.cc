@@ -26,6 +26,10 @@ std::vector<std::string> promotion_obstacles(const LinkContext& link,
                                             describe_stop(link.name, topic.name, stopped->second)));
         }
     }
+    // Such a broker needs a closing record, which some clients show. A failover cannot wait.
+    if (!topics.empty() && link.facts_of(topics.front()).has_old_broker) {
+        obstacles.emplace_back("a broker here runs a release before 0.6; finish the upgrade first");
+    }
     return obstacles;
 }
 

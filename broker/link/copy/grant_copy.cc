@@ -1,7 +1,6 @@
 #include "broker/link/copy/grant_copy.h"
 
 #include "lib/base/collections.h"
-#include "lib/kafka/admin/link_admin.h"
 
 namespace millrace::broker::link {
 namespace {
@@ -13,17 +12,13 @@ std::string shared_entry(const std::string& key, const std::string& value) {
 // The link in the other direction knows what both clusters had when they parted. A right that was
 // taken away here for a promotion comes back.
 Job<Made> inherit_shared(const LinkContext& link, const Grants& own) {
-    const auto links = CO_TRY(
-        co_await Future<std::vector<kafka::DescribeLinksResponse::Link>>([&](const auto& done) {
-            kafka::describe_links(link.source->cluster(), {.with_grants = true}, done);
-        }));
+    const auto links = CO_TRY(co_await link.ask_opposite_links(true)).links;
     const Made here = plan_grants(own, own, {}).shared;
     Made shared;
     for (const auto& other : links) {
         const bool is_planned = kafka::link_state_of(other.state) != kafka::LinkState::failed_over;
         for (const std::string& entry : other.shared_grants) {
-            if (other.source_cluster_id == link.controls.services.cluster_id &&
-                (!is_planned || here.contains(entry))) {
+            if (!is_planned || here.contains(entry)) {
                 shared.insert(entry);
             }
         }

@@ -12,6 +12,8 @@ namespace millrace::broker::link {
 namespace {
 
 // The value that was last copied stands beside the setting, under a name that clients do not see.
+constexpr const char* kCopiedPrefix = "millrace.copied.";
+
 Job<> copy_settings_of(const LinkContext& link, const std::string& group,
                        const std::vector<admin::ConfigEntry>& entries,
                        std::vector<std::string>& differences) {
@@ -26,7 +28,7 @@ Job<> copy_settings_of(const LinkContext& link, const std::string& group,
         if (ours && setting) {  // this cluster's bounds may be narrower
             ours = settings::group_value(**setting, own, services.config.in_force());
         }
-        const std::string copied = "millrace.copied." + entry.name;
+        const std::string copied = kCopiedPrefix + entry.name;
         if (theirs != optional_value(own, copied) && api::has_group_settings(services) && setting) {
             changes[entry.name] = changes[copied] = theirs;
         } else if (theirs != ours) {
@@ -41,7 +43,36 @@ Job<> copy_settings_of(const LinkContext& link, const std::string& group,
     co_return {};
 }
 
+// Only the link in the other direction can tell a deletion at the source from a setting made here.
+Job<> follow_deletions(const LinkContext& link) {
+    const auto links = CO_TRY(co_await link.ask_opposite_links(true)).links;
+    for (const auto& other : links) {
+        for (const auto& [group, name, value, copied] : other.group_changes) {
+            const auto& own = link.controls.services.cluster.config_of(api::group_entity(group));
+            if (!value && copied && optional_value(own, name) == copied &&
+                link.settings.takes_group(group)) {
+                CO_TRY(co_await link.alter_config(api::group_entity(group), {{name, value}}));
+            }
+        }
+    }
+    co_return {};
+}
+
 }  // namespace
+
+GroupChanges group_changes(const settings::BrokerConfig& config) {
+    GroupChanges changes;
+    for (const auto& [group, own] : config.group_overrides()) {
+        for (const settings::GroupSetting& setting : settings::settings_of_groups()) {
+            const std::string name(setting.key.name);
+            const auto copied = optional_value(own, kCopiedPrefix + name);
+            if (const auto value = optional_value(own, name); value != copied) {
+                changes.push_back({group, name, value, copied});
+            }
+        }
+    }
+    return changes;
+}
 
 Job<std::vector<std::string>> copy_group_settings(const LinkContext& link,
                                                   const admin::ListedGroups& groups) {
@@ -68,6 +99,9 @@ Job<std::vector<std::string>> copy_group_settings(const LinkContext& link,
                     group.group_id, entries.error().message));
             }
         }
+    }
+    if (link.settings.is_reverse && !differences.empty()) {
+        (void)co_await follow_deletions(link);  // after a failure they are still shown
     }
     co_return differences;
 }

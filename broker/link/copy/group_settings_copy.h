@@ -11,4 +11,8 @@ namespace millrace::broker::link {
 Job<std::vector<std::string>> copy_group_settings(const LinkContext& link,
                                                   const admin::ListedGroups& groups);
 
+using GroupChanges = std::vector<kafka::DescribeLinksResponse::Link::GroupChange>;
+// The settings that were set, changed or deleted on this cluster.
+GroupChanges group_changes(const settings::BrokerConfig& config);
+
 }  // namespace millrace::broker::link

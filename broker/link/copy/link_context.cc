@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/kafka/admin/make_call.h"
+
 namespace millrace::broker::link {
 
 std::vector<MirrorTopic> topics_of(const Controls& controls, std::string_view link) {
@@ -51,6 +53,18 @@ TopicFacts LinkContext::facts_of(const MirrorTopic& topic) const {
         facts.source_epoch = theirs->highest_epoch();
     }
     return facts;
+}
+
+Job<kafka::DescribeLinksResponse> LinkContext::ask_opposite_links(bool with_grants) const {
+    using Response = kafka::DescribeLinksResponse;
+    const kafka::DescribeLinksRequest request{.with_grants = with_grants};
+    auto call = admin::make_call<Response>(kafka::TheController{}, request, std::identity());
+    call.envelope.needs = kafka::Feature::link;
+    const Result<Response> got = co_await ask_source(std::move(call));
+    Response told = CO_TRY(!got && got.error().code == Errc::unsupported ? Response() : got);
+    const auto& own_id = controls.services.cluster_id;
+    std::erase_if(told.links, [&](const auto& other) { return other.source_cluster_id != own_id; });
+    co_return told;
 }
 
 Future<> LinkContext::alter_config(std::string entity, api::ConfigChanges changes) const {

@@ -83,6 +83,8 @@ struct LinkContext {
                 });
         });
     }
+    // Leaves only the links by which the source has copied this cluster. It is empty for Kafka.
+    Job<kafka::DescribeLinksResponse> ask_opposite_links(bool with_grants) const;
     Future<> alter_config(std::string entity, api::ConfigChanges changes) const;
 };
 

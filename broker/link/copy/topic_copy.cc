@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "lib/base/collections.h"
 #include "lib/kafka/admin/link_admin.h"
 
 namespace millrace::broker::link {
@@ -194,10 +195,7 @@ std::int16_t TopicCopy::replication_factor(const mirror::SourceMetadata::Topic& 
     if (x_link.settings.replication_factor > 0) {
         return x_link.settings.replication_factor;
     }
-    std::set<std::int32_t> brokers;
-    for (const auto& [id, broker] : services.metadata.all_brokers()) {
-        brokers.insert(id);
-    }
+    std::set<std::int32_t> brokers = key_set(services.metadata.all_brokers());
     for (const auto& [name, topic] : services.metadata.topics()) {
         if (brokers.size() >= theirs.replicas) {
             break;

@@ -53,6 +53,8 @@ AclChoice choose_acls(const std::vector<kafka::AclBinding>& source, const AclSur
             acl.entry.host = kNowhere;
             is_lost = here.source_has_ranges;
             problem = "has no effect here, because one of the clusters knows no such range";
+        } else if (acl.entry.host.contains('/') && !here.source_has_ranges) {
+            problem = "is enforced only here, because the source knows no ranges of hosts";
         }
         if (const Status valid = acl::check_binding(acl); valid && !here.locks_out(acl, false)) {
             choice.wanted.push_back(acl);

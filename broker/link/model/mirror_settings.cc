@@ -109,6 +109,10 @@ SettingsPlan plan_settings(const api::ConfigChanges& source, settings::ConfigMap
                 value.value_or("the default"),
                 std::ranges::count(local, name) > 0 ? "until you delete it here"
                                                     : "which would delete records or be invalid"));
+            if (name.starts_with("retention.") && !keeps_records) {
+                plan.differences.back() +=
+                    ", but only --keep-log-start keeps what the source deletes";
+            }
         }
     }
     return plan;

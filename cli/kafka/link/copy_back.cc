@@ -74,16 +74,11 @@ Status add_partitions(const LinkView::Topic& topic, const TopicMetadata* here,
     return {};
 }
 
-std::string link_setting_of(const LinkView& link, std::string_view name) {
-    const auto* const setting = find_by(link.settings, name, &kafka::LinkSetting::name);
-    return setting == nullptr ? "" : setting->value.value_or("");
-}
-
 // The brokers do not hand out the link's secrets, so the login comes from the user's file.
 Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner,
                                                              const LinkView& link,
                                                              const LinkTask& task) {
-    const std::string protocol = link_setting_of(link, "security.protocol");
+    const std::string protocol = setting_of(link, "security.protocol");
     if (task.source.empty() && task.source_config.empty() && protocol.starts_with('S')) {
         return invalid("the source takes {}; give its client properties with --source-config",
                        protocol);
@@ -94,7 +89,7 @@ Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner
     if (addresses.empty()) {
         addresses = properties.has("bootstrap.servers")
                         ? properties.text("bootstrap.servers")
-                        : link_setting_of(link, kafka::link_setting::kSource);
+                        : setting_of(link, kafka::link_setting::kSource);
     }
     auto endpoints = TRY(with_context("the source", parse_bootstrap(addresses)));
     kafka::ClusterClientOptions options = TRY(cluster_options(properties));
@@ -116,8 +111,7 @@ void warn_of_other_topics(const LinkView& link, const kafka::MetadataResponse& h
     }
     if (!others.empty()) {
         std::ranges::sort(others);
-        fmt::print(stderr, "WARNING: topics that did not come by this link are not copied: {}\n",
-                   some_names(others));
+        warn_of("topics that did not come by this link are not copied: {}", some_names(others));
     }
 }
 
@@ -199,9 +193,8 @@ class RecordCopier {
         }
         const std::int64_t start = std::min(CO_TRY(co_await x_here.log_start(partition.at)), end);
         if (start > position.offset) {
-            fmt::print(stderr,
-                       "WARNING: {}: the offsets {} to {} are deleted here, and stay empty\n",
-                       partition.at.to_string(), position.offset, start - 1);
+            warn_of("{}: the offsets {} to {} are deleted here, and stay empty",
+                    partition.at.to_string(), position.offset, start - 1);
         }
         co_return plan_gap(position, start);
     }
@@ -324,8 +317,7 @@ Result<std::vector<ReturningPartition>> returning_partitions(
                                kafka::link_state_of(topic.state) == kafka::LinkState::stopped;
         if (pattern.empty() && kafka::link_state_of(link.state) == kafka::LinkState::promoted &&
             kafka::link_state_of(topic.state) == kafka::LinkState::failed_over) {
-            fmt::print(stderr, "WARNING: {} was detached before the promotion, and is not copied\n",
-                       unicode::visible(topic.name));
+            warn_of("{} was detached before the promotion, and is not copied", topic.name);
         } else if (!is_mirror &&
                    (is_name ? topic.name == pattern : TRY(filter.matches(topic.name)))) {
             TRY(with_context(fmt::format("topic {} cannot go back", topic.name),
@@ -361,14 +353,16 @@ Status copy_back(AdminSession& session, const LinkView& link, const LinkTask& ta
     })));
     print_flushed("Copied {}, and filled {} with markers.\n", counted(copier.records(), "record"),
                   counted(copier.fillers(), "other offset"));
+    if (copier.fillers() > 0) {
+        warn_of("kafka-go and kafka-python 2.0 hand such markers to the application as records");
+    }
     if (source.has_replaced_timestamps()) {
-        fmt::print(
-            stderr,
-            "WARNING: topics with message.timestamp.type=LogAppendTime have given the records "
-            "new timestamps\n");
+        warn_of(
+            "topics with message.timestamp.type=LogAppendTime have given the records "
+            "new timestamps");
     }
     TRY(check_all_copied(here, ends));
-    TRY(copy_groups_back(session, source, ends));
+    TRY(copy_groups_back(session, source, link, ends));
     fmt::print("The source is up to date. Restart the clients with its address.\n");
     return {};
 }

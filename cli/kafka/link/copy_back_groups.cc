@@ -6,7 +6,6 @@
 
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/admin/group_admin.h"
-#include "cli/kafka/link/link_text.h"
 #include "lib/base/collections.h"
 #include "lib/base/unicode.h"
 #include "lib/kafka/admin/cluster.h"
@@ -49,16 +48,20 @@ CopiedEnds linked_offsets(AdminSession& session, const std::string& group) {
     return linked;
 }
 
-Status copy_settings_back(CopyPeer& here, CopyPeer& source, const std::string& group) {
-    const admin::ConfigOwner owner{admin::ConfigType::group, group};
-    admin::ConfigEdits edits;
-    for (const auto& entry : TRY(admin::only(here.ask(admin::describe_configs({{owner}}))))) {
-        if (entry.config_source == admin::kGroupsOwnConfig) {
-            edits.emplace_back(entry.name, entry.value);
+// Only what has changed here goes back. That includes queues that have not started yet.
+void copy_settings_back(CopyPeer& source, const LinkView& link, const std::set<std::string>& left) {
+    std::map<admin::ConfigOwner, admin::ConfigEdits> edits;
+    for (const auto& [group, name, value, copied] : link.group_changes) {
+        if (!left.contains(group)) {
+            edits[{admin::ConfigType::group, group}].emplace_back(name, value);
         }
     }
-    return edits.empty() ? Status()
-                         : admin::only(source.ask(admin::alter_configs({{owner, edits}})));
+    for (const auto& edit : edits) {
+        if (const Status done = admin::only(source.ask(admin::alter_configs({edit}))); !done) {
+            warn_of("the settings of group {} are not copied: {}", edit.first.name,
+                    done.error().message);
+        }
+    }
 }
 
 Status commit_at_source(CopyPeer& source, const std::string& group, bool is_queue,
@@ -109,14 +112,8 @@ Result<bool> copy_group_back(AdminSession& session, CopyPeer& source, const std:
         TRY(commit_at_source(source, group, is_queue, wanted.offsets));
     }
     if (!wanted.kept.empty()) {
-        fmt::print(
-            stderr,
-            "WARNING: group {} may have moved at the source, and keeps its offsets there: {}\n",
-            unicode::visible(group), some_names(wanted.kept));
-    }
-    if (const Status copied = copy_settings_back(here, source, group); !copied) {
-        fmt::print(stderr, "WARNING: the settings of group {} are not copied: {}\n",
-                   unicode::visible(group), unicode::visible(copied.error().message));
+        warn_of("group {} may have moved at the source, and keeps its offsets there: {}", group,
+                some_names(wanted.kept));
     }
     return true;
 }
@@ -144,8 +141,10 @@ OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::Ne
     return wanted;
 }
 
-Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnds& ends) {
+Status copy_groups_back(AdminSession& session, CopyPeer& source, const LinkView& link,
+                        const CopiedEnds& ends) {
     std::vector<std::string> copied;
+    std::set<std::string> left;  // they read other topics
     std::int64_t failures = 0;
     for (const GroupListing& listing : TRY(list_groups(session))) {
         if (const bool is_queue = listing.protocol == "share";
@@ -158,9 +157,12 @@ Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnd
                            unicode::visible(has_offsets.error().message));
             } else if (*has_offsets) {
                 copied.push_back(listing.group);
+            } else {
+                left.insert(listing.group);
             }
         }
     }
+    copy_settings_back(source, link, left);
     print_flushed("Copied the offsets of {}{}{}\n", counted(std::ssize(copied), "group"),
                   copied.empty() ? "." : ": ", some_names(copied));
     if (failures > 0) {

@@ -8,6 +8,7 @@
 
 #include "cli/kafka/connection/admin_session.h"
 #include "cli/kafka/link/copy_back_peer.h"
+#include "cli/kafka/link/link_text.h"
 #include "lib/kafka/admin/groups.h"
 
 namespace millrace::cli {
@@ -24,6 +25,7 @@ OffsetsToCommit offsets_to_commit(const admin::NewOffsets& here, const admin::Ne
                                   const CopiedEnds& ends, const CopiedEnds& linked);
 
 // Tries every group, and prints what it did. Errors: conflict, if some groups were not copied.
-Status copy_groups_back(AdminSession& session, CopyPeer& source, const CopiedEnds& ends);
+Status copy_groups_back(AdminSession& session, CopyPeer& source, const LinkView& link,
+                        const CopiedEnds& ends);
 
 }  // namespace millrace::cli

@@ -31,10 +31,6 @@ constexpr Duration kDoubtTime = 3s;
 constexpr Duration kSilenceMax = 120s;
 constexpr Duration kTopicsTime = 30s;
 
-void warn(std::string_view text) {
-    fmt::print(stderr, "WARNING: {}\n", unicode::visible(text));
-}
-
 // All settings of a link that is created or updated.
 Result<LinkSettings> complete_settings(const LinkTask& task) {
     LinkSettings settings = task.settings;
@@ -88,8 +84,9 @@ class LinkCommand {
             case LinkVerb::remove:
                 return remove();
             case LinkVerb::copy_back:
-                return copy_back(x_session, TRY(describe({.with_partitions = true})).front(),
-                                 x_task);
+                return copy_back(
+                    x_session,
+                    TRY(describe({.with_partitions = true, .with_grants = true})).front(), x_task);
         }
         return {};
     }
@@ -186,6 +183,13 @@ class LinkCommand {
 
     Status update(const LinkSettings& settings) {
         const LinkViews before = TRY(describe({}));
+        constexpr std::string_view kFollows = kafka::link_setting::kFollowLogStart;
+        if (setting_of(before.front(), kFollows) == "false" && !settings.contains(kFollows) &&
+            x_task.remedy != kafka::LinkRemedy::set_aside_tail) {
+            return invalid(
+                "the link keeps the records that its source has deleted; repeat --keep-log-start, "
+                "or give --set-aside-tail to delete them here too");
+        }
         const kafka::LinkChange change = TRY(alter(LinkAction::update, settings));
         print_flushed("Updated link {}.\n", x_task.name);
         std::vector<std::string> dropped;
@@ -195,8 +199,8 @@ class LinkCommand {
             }
         }
         if (!dropped.empty()) {
-            warn(fmt::format("an update replaces all settings, so these are no longer set: {}",
-                             fmt::join(dropped, ", ")));
+            warn_of("an update replaces all settings, so these are no longer set: {}",
+                    fmt::to_string(fmt::join(dropped, ", ")));
         }
         return show_topics(change);
     }
@@ -205,17 +209,17 @@ class LinkCommand {
     Status show_topics(const kafka::LinkChange& change) {
         const std::vector<std::string>& topics = change.topics;
         if (!change.note.empty()) {
-            warn(change.note);
+            warn_of("{}", change.note);
         }
         if (topics.empty()) {
-            warn("no topic of the source matches the pattern yet");
+            warn_of("no topic of the source matches the pattern yet");
             return {};
         }
         const Status created =
             wait([&](const LinkViews& links) { return await_topics(links.front(), topics); },
                  kTopicsTime);
         if (!created) {
-            warn(fmt::format("the link goes on creating its topics: {}", created.error().message));
+            warn_of("the link goes on creating its topics: {}", created.error().message);
         }
         fmt::print("It copies {}: {}\n'millrace link status {}' shows the progress.\n",
                    counted(std::ssize(topics), "topic"), some_names(topics), x_task.name);
@@ -271,8 +275,8 @@ class LinkCommand {
         const LinkView link = TRY(describe({})).front();
         for (const LinkView::Topic& topic : link.topics) {
             if (topic.late_records > 0) {
-                warn(fmt::format("the source has {} of {} beyond the cut-over",
-                                 counted(topic.late_records, "offset"), topic.name));
+                warn_of("the source has {} of {} beyond the cut-over",
+                        counted(topic.late_records, "offset"), topic.name);
             }
         }
         return order(LinkAction::remove, "Deleted");

@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/collections.h"
-#include "lib/base/unicode.h"
 #include "lib/kafka/link_terms.h"
 #include "lib/rebalance/planner.h"
 
@@ -165,12 +164,10 @@ std::string problems_text(const LinkView& link) {
 }
 
 std::string link_status_text(const LinkView& link, bool with_partitions) {
-    const auto* const source =
-        find_by(link.settings, kafka::link_setting::kSource, &kafka::LinkSetting::name);
-    std::string out = fmt::format(
-        "Link {}: {}\n  Source    {} (cluster {})\n  Settings  {}\n", visible(link.name),
-        visible(link.state), visible(source == nullptr ? "unknown" : source->value.value_or("")),
-        visible(link.source_cluster_id), shown_settings(link));
+    std::string out = fmt::format("Link {}: {}\n  Source    {} (cluster {})\n  Settings  {}\n",
+                                  visible(link.name), visible(link.state),
+                                  visible(setting_of(link, kafka::link_setting::kSource)),
+                                  visible(link.source_cluster_id), shown_settings(link));
     if (!is_cut_over(kafka::link_state_of(link.state))) {
         out += fmt::format("  Progress  {}\n", lag_text(link));
     }

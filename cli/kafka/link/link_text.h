@@ -1,6 +1,8 @@
 // What `millrace link` prints about links. A figure that is not known is never shown as 0.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <span>
 #include <string>
@@ -8,11 +10,17 @@
 #include <vector>
 
 #include "cli/kafka/admin/report_text.h"
+#include "lib/base/unicode.h"
 #include "lib/kafka/links.h"
 
 namespace millrace::cli {
 
 using LinkView = kafka::DescribeLinksResponse::Link;
+
+template <class... Args>
+void warn_of(fmt::format_string<const Args&...> text, const Args&... args) {
+    fmt::print(stderr, "WARNING: {}\n", unicode::visible(fmt::format(text, args...)));
+}
 
 // Lag, rate and time left, in one line without a line end.
 std::string lag_text(const LinkView& link);

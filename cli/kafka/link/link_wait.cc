@@ -13,10 +13,9 @@ namespace {
 
 // A lag of zero proves nothing while the source or its topics cannot be listed.
 const LinkView::Problem* problem_that_hides_lag(const LinkView& link) {
-    const auto found = std::ranges::find_if(link.problems, [&link](const auto& problem) {
+    return find_by(link.problems, true, [&link](const auto& problem) {
         return problem.kind == "source" || (problem.kind == "topics" && link.topics.empty());
     });
-    return found == link.problems.end() ? nullptr : &*found;
 }
 
 WaitVerdict no_lag_of(const LinkView& link) {

@@ -116,16 +116,20 @@ class Site:
                                  resources=[dict(resource_type=TOPIC, resource_name=name, configuration_keys=None)])
         return {each["name"]: each["value"] for each in found["results"][0]["configs"] if source in (None, each["config_source"])}
 
-    def send(self, place, pairs, expect=()):
-        """Writes one batch of keys and values, without a producer id. Returns the partition's part of the response."""
+    def send(self, place, pairs, expect=(), producer=(-1, -1, -1)):
+        """Writes one batch of keys and values, by default without a producer id. Returns the partition's part of the response."""
         topic, partition = split(place)
-        records = encode_batch(pairs, 0, int(time.time() * 1000), (-1, -1, -1))
+        records = encode_batch(pairs, 0, int(time.time() * 1000), producer)
         return self.router.call(("leader", place), "Produce", 9, acks=-1, timeout_ms=30_000, expect=expect, topics=[
             dict(name=topic, partitions=[dict(index=partition, records=records)])])["topics"][0]["partitions"][0]
 
     def write(self, place, *values):
         """Writes one batch, and returns its first offset."""
         return self.send(place, [("key", value) for value in values])["base_offset"]
+
+    def first_batch_of(self, place, producer_id):
+        """Writes a batch with the sequence number 0, and returns its offset."""
+        return self.send(place, [("key", "value")], producer=(producer_id, 0, 0))["base_offset"]
 
     def is_read_only(self, place):
         return self.send(place, [("key", "refused")], {POLICY_VIOLATION})["error_code"] == POLICY_VIOLATION

@@ -8,10 +8,10 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 
 from harness.clients.aged_clients import ACCEPT, ClassicMember, Worker
-from harness.clients.aged_router import CONTROLLER, encode_batch
+from harness.clients.aged_router import CONTROLLER
+from harness.faults.kafka_proxy import KafkaProxy
 from harness.kafka_messages import values_of
 from harness.kafka_servers import WITH_FEATURES, Checks
 from harness.scenarios.aged_ledger import Ledger
@@ -22,6 +22,7 @@ from harness.zk_servers import SKIPPED
 
 checks = Checks("link_positions")
 PLACE, GROUP_RESOURCE, LOCK = "t-0", 32, "share.record.lock.duration.ms"
+RESET, ISOLATION, CLUSTER_AUTHORIZATION_FAILED = "share.auto.offset.reset", "share.isolation.level", 31
 
 
 class Sites:
@@ -102,28 +103,21 @@ def join(site):
     return member
 
 
-def first_batch_of(site, producer_id):
-    """Returns its offset."""
-    batch = encode_batch([("key", "value")], 0, int(time.time() * 1000), (producer_id, 0, 0))
-    return values_of(site.router.call(("leader", PLACE), "Produce", 9, acks=-1, timeout_ms=30_000,
-                                      topics=[dict(name="t", partitions=[dict(index=0, records=batch)])]), "base_offset")[0]
-
-
 def no_added_record(sites):
     east, west, link = sites.begin(west=sites.site("west", 2, ["min.insync.replicas=1"]))
     for producer_id in 1, 2, 3:
-        first_batch_of(east, producer_id)
+        east.first_batch_of(PLACE, producer_id)
     follow(link, "--replication-factor", "2")
     link.run("promote")
     checks.equal("a promotion leaves the log as it is", west.batches(PLACE), east.batches(PLACE))
     link.run("delete")
     restart(west)
-    checks.equal("a copied producer id is free after a crash", first_batch_of(west, 1), 13)
+    checks.equal("a copied producer id is free after a crash", west.first_batch_of(PLACE, 1), 13)
     for producer_id, broker in enumerate(west.brokers, 2):
         link.wait(west.is_in_sync, "both replicas are in sync")
         broker.stop()
-        checks.equal("and on each replica", first_batch_of(west, producer_id), 12 + producer_id)
-        checks.equal("which still knows a repeated batch of this cluster", first_batch_of(west, 1), 13)
+        checks.equal("and on each replica", west.first_batch_of(PLACE, producer_id), 12 + producer_id)
+        checks.equal("which still knows a repeated batch of this cluster", west.first_batch_of(PLACE, 1), 13)
         west.start()
 
 
@@ -152,6 +146,49 @@ def unstarted_queue(sites):
     follow(link)
     link.run("promote")
     checks.equal("a queue that has not started has its settings", group_setting(west, "share.auto.offset.reset"), "earliest")
+
+
+def settings_go_back(sites):
+    east, west, link = sites.begin()
+    set_group(east, RESET, "earliest")
+    set_group(east, LOCK, "20000")
+    follow(link)
+    link.run("promote")
+    set_group(west, RESET, None)
+    set_group(west, ISOLATION, "read_committed")
+    set_group(east, LOCK, "25000")
+    west.trim(PLACE, west.write(PLACE, "deleted") + 1)
+    checks.check("copy-back names the clients that show its markers", "kafka-go" in link.run("copy-back"))
+    checks.equal("what was deleted or set here goes back, and a change at the source stays",
+                 [group_setting(east, name) for name in (RESET, ISOLATION, LOCK)], ["latest", "read_committed", "25000"])
+
+
+def settings_after_a_failover(sites):
+    east, west, link = sites.begin()
+    set_group(east, RESET, "earliest")
+    follow(link)
+    link.wait(lambda: group_setting(west, RESET) == "earliest", "an unstarted queue's setting is copied without a promotion")
+    link.run("failover")
+    set_group(west, RESET, None)
+    set_group(east, LOCK, "25000")
+    back = Link(sites.binaries, "back", west, east)
+    follow(back, "--reverse")
+    back.run("promote")
+    checks.equal("a deletion comes back, and a setting that was never copied stays",
+                 [group_setting(east, name) for name in (RESET, LOCK)], ["latest", "25000"])
+
+
+def groups_that_cannot_follow(sites):
+    east, _, link = sites.begin()
+    east.commit("app", PLACE, 1)
+    proxy = sites.stack.enter_context(KafkaProxy(east.brokers[0].port))
+    proxy.edits = {"ListGroups": lambda got: got["groups"][0].update(group_type="streams"),
+                   "ListConfigResources": lambda got: got.update(error_code=CLUSTER_AUTHORIZATION_FAILED)}
+    link.create("t", "--groups", ".*", through=proxy.address)
+    link.run("status", "--wait")
+    found = link.run("check")
+    for line in "group.protocol=classic here: app", "queues that have not started":
+        checks.check(f"the check warns: {line}", line in found, found)
 
 
 def from_kafka(sites):
@@ -269,7 +306,8 @@ def main(binaries, *names):
     if "from_kafka" in names and kafka_4_jars() is None:
         print("skipped: Kafka 4 cannot be had on this machine")
         return SKIPPED
-    usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back]
+    usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back,
+             settings_go_back, settings_after_a_failover, groups_that_cannot_follow]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:

@@ -7,10 +7,11 @@ Usage: link_rights.py BIN [PART...]
 import sys
 
 from harness.clients.aged_router import CONTROLLER
+from harness.faults.kafka_proxy import KafkaProxy
 from harness.servers.rig import run_parts
 from harness.servers.site_rights import (ALL, AUTHORIZER, DENY, DESCRIBE, GROUP, PREFIXED, READ, WRITE, acl, grant, quotas, revoke,
                                          set_quota, users)
-from harness.servers.sites import TOPIC
+from harness.servers.sites import EARLIEST, TOPIC
 
 GUARDED = [AUTHORIZER, "super.users=User:ANONYMOUS"]
 OPEN = [AUTHORIZER, "allow.everyone.if.no.acl.found=true"]
@@ -117,6 +118,42 @@ def ranges(rig):
     rig.checks.equal("ranges allow and deny", set(west.topics()) & {"t", "u"}, {"u"})
 
 
+def default_access(rig):
+    east, west = two_sites(rig, OPEN)
+    closed = rig.new_site(settings=GUARDED).start()
+    opened = follow(rig, east, west, "--acls")
+    rig.checks.check("the check names wider access", "acl.found is true here; at the source it is false" in opened.printed, opened.printed)
+    for name, source, is_named in ("equal", east, False), ("hidden", west, True):
+        source.create(name)
+        link = rig.new_link(name, source, closed)
+        link.create(name, "--acls")
+        rig.checks.equal(f"a finding if the source's value is {name}", "acl.found is false here" in link.run("check"), is_named)
+
+
+def reversal_from_kafka(rig):
+    """The proxy drops the features from ApiVersions, so the source has no links, like Apache Kafka."""
+    east, west = two_sites(rig)
+    grant(east, EVE)
+    proxy, link = rig.stack.enter_context(KafkaProxy(east.brokers[0].port)), rig.new_link("l", east, west)
+    proxy.edits["ApiVersions"] = lambda _: None
+    link.create("t", "--acls", "--reverse", through=proxy.address)
+    rig.checks.check("--reverse needs no link at the source", "Copied: the ACLs" in link.run("check"), link.printed)
+    rig.checks.equal("the ACLs arrive", users(west), {"eve"})
+
+
+def forgotten_option(rig):
+    east, west = two_sites(rig)
+    link = follow(rig, east, west, "--keep-log-start")
+    east.trim("t-0", 1)
+    update = "update", "--source", east.addresses, "--topics", "t"
+    rig.checks.check("an update that would delete the kept records is refused", "--keep-log-start" in link.run(*update, status=1))
+    link.run(*update, "--keep-log-start")
+    link.run("status", "--wait")
+    rig.checks.equal("they stay", west.values("t-0"), ["a"])
+    link.run(*update, "--set-aside-tail")
+    link.wait(lambda: west.offset("t-0", EARLIEST) == 1, "they are deleted on request")
+
+
 def kept_records(rig):
     east, west = two_sites(rig, ["log.retention.ms=600000"])
     east.configure("t", {"segment.ms": "6000", "retention.ms": "900000"})
@@ -149,5 +186,6 @@ def tiered_mirror(rig):
 
 
 if __name__ == "__main__":
-    PARTS = [way_back, single_topics, local_changes, lock_out, ranges, kept_records, tiered_mirror]
+    PARTS = [way_back, single_topics, local_changes, lock_out, ranges, default_access, reversal_from_kafka, forgotten_option,
+             kept_records, tiered_mirror]
     sys.exit(run_parts("link_rights", PARTS, sys.argv[1], sys.argv[2:]))

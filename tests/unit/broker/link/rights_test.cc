@@ -80,6 +80,14 @@ TEST_CASE("A range of hosts permits nothing if it does not at the source") {
     REQUIRE(choice.problems.size() == 1);
 }
 
+TEST_CASE("A Deny for a range of hosts that the source does not enforce is named") {
+    const Acls source{on_group("a", "User:eve", deny, "10.0.0.0/8")};
+    REQUIRE(choose_acls(source, {}).problems.empty());
+    const AclChoice choice = choose_acls(source, {.source_has_ranges = false});
+    REQUIRE(choice.wanted == source);
+    REQUIRE(choice.problems.size() == 1);
+}
+
 TEST_CASE("No change of the cluster's ACLs locks out brokers that are no super users") {
     const auto listing = on_cluster("User:link", Operation::describe, allow);
     const auto own = on_cluster("User:b1", Operation::all, allow);
@@ -122,6 +130,7 @@ TEST_CASE("A mirror keeps its local settings, and takes only valid ones") {
     const SettingsPlan plan = plan_settings(source, own, defaults, false);
     REQUIRE(plan.changes == Changes{{"segment.ms", "9"}});
     REQUIRE(plan.differences.size() == 1);
+    REQUIRE(plan.differences.front().contains("--keep-log-start"));
 }
 
 TEST_CASE("The IAM login signs for the region in the name of the host") {
@@ -130,9 +139,11 @@ TEST_CASE("The IAM login signs for the region in the name of the host") {
     const std::string host = GENERATE("b-1.my-old-one.c2.kafka.eu-west-1.amazonaws.com",
                                       "boot-a.c1.kafka-serverless.eu-west-1.api.aws");
     std::string token;
-    make_iam_login(loop, keys, nullptr).value()->begin(host, [&](const auto& exchange) {
-        token = to_text(exchange.value()->step({}).value().value());
-    });
+    object_store::make_iam_login(loop, keys, nullptr)
+        .value()
+        ->begin(host, [&](const auto& exchange) {
+            token = to_text(exchange.value()->step({}).value().value());
+        });
     REQUIRE(token.contains("/eu-west-1/kafka-cluster/aws4_request"));
 }
 
