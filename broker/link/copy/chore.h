@@ -31,6 +31,8 @@ class Chore {
             x_timer = x_loop.run_at(x_due, [this] { run(); });
         }
     }
+    // The running round has spent this time without work, which counts as a part of its pause.
+    void note_idle(Duration time) { x_idle = time; }
     const std::string& problem() const { return x_problem; }
 
  private:
@@ -43,8 +45,9 @@ class Chore {
         x_running.start(x_round(), [this, begun = x_loop.now()](const Status& status) {
             x_problem = status ? "" : status.error().message;
             x_due = Instant{Duration::max()};
-            const Duration took = status ? x_loop.now() - begun : Duration{};
-            hurry(std::min(std::max(x_interval, took * kPausePerRound), x_pause_max));
+            const Duration idle = std::exchange(x_idle, {});
+            const Duration took = status ? x_loop.now() - begun - idle : Duration{};
+            hurry(std::min(std::max(x_interval - idle, took * kPausePerRound), x_pause_max));
         });
     }
 
@@ -52,6 +55,7 @@ class Chore {
     Duration x_interval;
     std::function<Job<>()> x_round;
     Duration x_pause_max = kPauseMax;
+    Duration x_idle = {};
     Instant x_due{Duration::max()};
     runtime::TimerId x_timer = runtime::TimerId::none;
     std::string x_problem;

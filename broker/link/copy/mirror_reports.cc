@@ -14,6 +14,8 @@
 namespace millrace::broker::link {
 namespace {
 
+using ReportedLink = kafka::ReportMirrorsResponse::Link;
+
 constexpr Duration kReportTimeout = 10s;
 constexpr Duration kReportPatience = 1s;
 constexpr Duration kReportAgeMax = 15s;
@@ -64,9 +66,7 @@ void MirrorReports::take(std::int32_t broker_id, Result<kafka::ReportMirrorsResp
         return;
     }
     for (const auto& link : response->links) {
-        const auto before =
-            std::ranges::find(broker.links, link.name, &kafka::ReportMirrorsResponse::Link::name);
-        if (before != broker.links.end()) {
+        if (const auto* before = find_by(broker.links, link.name, &ReportedLink::name)) {
             x_copied_bytes[link.name] +=
                 std::max<std::int64_t>(link.copied_bytes - before->copied_bytes, 0);
         }
@@ -116,14 +116,13 @@ TopicFacts MirrorReports::facts_of(const std::string& topic,
     const Topic& reports =
         found == x_topics.end() || found->second.id != known.id ? kUnreported : found->second;
     const auto& own = x_services.cluster.config_of(controller::paths::topic_entity(topic));
-    const auto retention = own.find("delete.retention.ms");
     const Instant now = x_services.loop.now();
     TopicFacts facts{
         .lowest_epoch = INT32_MAX,
         .now_millis = x_services.loop.wall_now().millis,
         .delete_retention_ms = x_services.config.values().topics.log.delete_retention_ms};
-    if (retention != own.end()) {
-        facts.delete_retention_ms = java::parse_int64(retention->second).value_or(0);
+    if (const auto* retention = find_value(own, "delete.retention.ms")) {
+        facts.delete_retention_ms = java::parse_int64(*retention).value_or(0);
     }
     facts.is_compacted = value_or(own, "cleanup.policy", "").contains("compact");
     facts.has_old_broker = std::ranges::any_of(x_brokers, [](const auto& broker) {
@@ -161,8 +160,7 @@ std::optional<std::int32_t> MirrorReports::broker_behind(const std::string& topi
                                                          std::int64_t revision) const {
     const auto found = x_topics.find(topic);
     for (const auto& [id, broker] : x_services.metadata.all_brokers()) {
-        if (found == x_topics.end() || !found->second.revisions.contains(id) ||
-            found->second.revisions.at(id) < revision) {
+        if (found == x_topics.end() || value_or(found->second.revisions, id, -1) < revision) {
             return id;
         }
     }
@@ -170,18 +168,16 @@ std::optional<std::int32_t> MirrorReports::broker_behind(const std::string& topi
 }
 
 std::int64_t MirrorReports::copied_bytes(const std::string& link) const {
-    const auto found = x_copied_bytes.find(link);
-    return found == x_copied_bytes.end() ? 0 : found->second;
+    return value_or(x_copied_bytes, link, 0);
 }
 
 std::vector<std::string> MirrorReports::problems_of(const std::string& link) const {
     std::vector<std::string> problems;
     for (const auto& [id, broker] : x_brokers) {
-        const auto own =
-            std::ranges::find(broker.links, link, &kafka::ReportMirrorsResponse::Link::name);
+        const auto* own = find_by(broker.links, link, &ReportedLink::name);
         if (!broker.problem.empty()) {
             problems.push_back(fmt::format("broker {} does not report: {}", id, broker.problem));
-        } else if (own != broker.links.end() && !own->problem.empty()) {
+        } else if (own != nullptr && !own->problem.empty()) {
             problems.push_back(fmt::format("broker {}: {}", id, own->problem));
         }
     }

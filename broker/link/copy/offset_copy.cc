@@ -12,6 +12,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/text.h"
 #include "lib/jobs/in_parallel.h"
+#include "lib/jobs/signal.h"
 #include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/admin/share_state.h"
@@ -28,6 +29,9 @@ constexpr std::size_t kGroupsAtOnce = 16;
 constexpr std::size_t kGroupsPerCommit = 200;
 constexpr std::size_t kSentencesMax = 100;
 constexpr Duration kGroupSettingsInterval = 5s;
+// The pauses between the looks at the leaders grow by this step, and add up to about 5 s.
+constexpr Duration kConfirmationStep = 50ms;
+constexpr int kConfirmationLooksMax = 14;
 
 bool means_members(std::int16_t error_code) {
     const ErrorCode error = kafka::error_from_wire(error_code);
@@ -65,15 +69,16 @@ Status about_group(const std::string& group_id, const Status& status) {
     return with_context(fmt::format("group {:.200}", group_id), status);
 }
 
-// No broker lists the groups of a partition without a leader.
-Status check_coordinators(const mirror::SourceMetadata& source) {
-    const auto* topic = source.topic(kafka::kGroupTopic, {});
+// No broker lists the groups of a partition without a leader. Kafka reports a queue whose state it
+// cannot read as one that has not started.
+Status check_coordinators(const LinkContext& link, std::string_view name) {
+    const auto* topic = link.metadata->topic(name, {});
     if (topic == nullptr) {
         return {};
     }
     for (const auto& [index, partition] : topic->partitions) {
-        if (!source.brokers.contains(partition.leader)) {
-            return fail(Errc::busy, fmt::format("{}-{} has no leader", kafka::kGroupTopic, index));
+        if (!link.metadata->brokers.contains(partition.leader)) {
+            return fail(Errc::busy, fmt::format("{}-{} has no leader", name, index));
         }
     }
     return {};
@@ -108,8 +113,11 @@ Job<> add_configured_groups(const LinkContext& link, admin::ListedGroups& groups
 struct OffsetCopy::Round {
     struct Topic {
         kafka::Uuid source_id;
-        std::map<std::int32_t, std::int64_t> ends;  // of the partitions whose copy is in order
+        kafka::Uuid own_id;
+        std::shared_ptr<const mirror::MirrorRecord> record;
         std::int32_t lowest_epoch = 0;
+        std::map<std::int32_t, std::int64_t> ends = {};  // of the partitions whose copy is in order
+        bool is_written = false;
     };
 
     bool is_final = false;
@@ -119,6 +127,7 @@ struct OffsetCopy::Round {
     std::set<std::string> queues = {};
     admin::ListedGroups typed = {};  // of brokers that may have settings for them
     std::vector<Group> groups = {};
+    std::map<kafka::TopicPartition, std::uint64_t> fingerprints = {};
     Found found = {};
     Status status = {};
 
@@ -165,15 +174,21 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
     if (!is_final && !x_places.is_free()) {
         co_return fail(Errc::busy, "the source is slow to list its groups");
     }
+    const Instant begun = x_loop.now();
     const auto place = co_await x_places.take();
     const auto turn = co_await x_running.take();
     Round round{is_final};
+    round.found.idle_time = x_loop.now() - begun;
     constexpr std::string_view kUnlisted = "cannot list the groups of the source";
-    round.note(is_final ? with_context(kUnlisted, check_coordinators(*x_link.metadata)) : Status());
     const std::vector<std::int32_t> brokers = key_vector(x_link.metadata->brokers);
     CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
         return round.note_job(kUnlisted, list_groups(round, kafka::BrokerId(brokers[i])));
     }));
+    if (is_final) {
+        round.note(with_context(kUnlisted, check_coordinators(x_link, kafka::kGroupTopic)));
+        round.note(round.queues.empty() ? Status()
+                                        : check_coordinators(x_link, kafka::kShareTopic));
+    }
     round.found.unseen = unseen_groups(x_link, round.listed);
     note_topics(round);
     CO_TRY(co_await jobs::in_parallel(kGroupsAtOnce, kGroupsAtOnce,
@@ -187,6 +202,7 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
         }
     }
     CO_TRY(co_await round.note_job("cannot copy the settings of groups", copy_settings(round)));
+    CO_TRY(co_await confirm(round));
     CO_TRY(co_await commit(round));
     CO_TRY(round.status);
     std::ranges::sort(round.found.copied);
@@ -199,11 +215,13 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
 }
 
 Job<> OffsetCopy::copy_settings(Round& round) {
-    const Instant now = x_link.controls.services.loop.now();
+    const Instant now = x_loop.now();
     if (!round.topics.empty() && x_settings_due && (round.is_final || now >= *x_settings_due)) {
-        // That list needs Kafka 4.1 and the right for quotas, and the source logs each denial.
-        if (round.is_final || x_link.settings.copies_quotas) {
-            (void)co_await add_configured_groups(x_link, round.typed);
+        // That list needs Kafka 4.1. The source logs each denial, so it is then asked less often.
+        if (round.is_final || now >= x_denied_until.value_or(now)) {
+            const Status listed = co_await add_configured_groups(x_link, round.typed);
+            const bool is_denied = !listed && listed.error().code == Errc::conflict;
+            x_denied_until = is_denied ? std::optional(now + 60s) : std::nullopt;
         }
         const auto left = co_await copy_group_settings(x_link, round.typed);
         if (!left && left.error().code == Errc::unsupported) {
@@ -253,9 +271,11 @@ void OffsetCopy::note_topics(Round& round) const {
             continue;
         }
         const TopicFacts facts = x_link.controls.reports.facts_of(topic.name, *topic.record);
-        Round::Topic& noted = round.topics[topic.name] = {.source_id = x_link.at_source(topic)->id,
-                                                          .lowest_epoch = facts.lowest_epoch};
+        const kafka::Uuid& own_id = x_link.controls.services.metadata.topic(topic.name)->id;
+        Round::Topic& noted = round.topics[topic.name];
+        noted = {x_link.at_source(topic)->id, own_id, topic.record, facts.lowest_epoch};
         for (const PartitionFacts& partition : facts.partitions) {
+            noted.is_written |= partition.is_written;
             if (partition.report != nullptr && partition.report->source_end_offset >= 0 &&
                 partition.stop(*topic.record).cause == mirror::StopCause::none) {
                 noted.ends[partition.index] = partition.high_watermark;
@@ -290,32 +310,43 @@ Job<admin::GroupOffsets> OffsetCopy::fetch_group(Round& round, kafka::BrokerId b
     }
     const auto fetched = co_await x_link.ask_source(admin::fetch_share_offsets({id}).to(broker));
     admin::GroupOffsets offsets = CO_TRY(admin::only(fetched));
-    const bool is_idle = round.is_final || std::ranges::count(round.found.active_groups, id) == 0;
     for (auto& [at, start] : offsets) {
-        const std::int64_t* end = round.end_of(at.topic, at.partition.value());
-        if (!start || start->offset < 0 || end == nullptr) {
-            continue;
-        }
-        const std::int32_t epoch = std::exchange(start->leader_epoch, -1);
-        // The end is older than the lag, which leaves out finished records.
-        start->offset = is_idle && start->lag == 0 ? *end : start->offset;
-        if (is_idle && std::max<std::int64_t>(start->lag, 0) < *end - start->offset) {
-            const auto first = co_await admin::first_unfinished(x_link.source->cluster(), id,
-                                                                round.topics.at(at.topic).source_id,
-                                                                at.partition.value(), epoch);
-            start->offset = std::max(start->offset, first.value_or(0));
-            if (start->lag > 0 && start->lag < *end - start->offset) {
-                say_of_group(
-                    round.found.differences, id,
-                    fmt::format("{} finished records of {} are delivered again here, because {}",
-                                *end - start->offset - start->lag, at.to_string(),
-                                first ? "an earlier one is not finished"
-                                      : "their state cannot be read, which needs ClusterAction: " +
-                                            first.error().message));
-            }
+        if (start && start->offset >= 0 &&
+            round.end_of(at.topic, at.partition.value()) != nullptr) {
+            CO_TRY(co_await pass_finished(round, id, at, *start));
         }
     }
     co_return offsets;
+}
+
+// The lag leaves out finished records. A lag of 0 may refer to an older end than that of the copy,
+// as after a change of the leader, so the queue's state counts while the topic is being written.
+Job<> OffsetCopy::pass_finished(Round& round, const std::string& id,
+                                const kafka::TopicPartition& at, admin::GroupOffset& start) {
+    const Round::Topic& topic = round.topics.at(at.topic);
+    const std::int64_t end = topic.ends.at(at.partition.value());
+    const std::int32_t epoch = std::exchange(start.leader_epoch, -1);
+    const bool is_draining = topic.record->phase == mirror::Phase::draining;
+    if ((!is_draining && std::ranges::count(round.found.active_groups, id) > 0) ||
+        std::max<std::int64_t>(start.lag, 0) >= end - start.offset) {
+        co_return {};
+    }
+    Result<std::int64_t> first = end;
+    if (start.lag != 0 || (topic.is_written && !is_draining)) {
+        first = co_await admin::first_unfinished(x_link.source->cluster(), id, topic.source_id,
+                                                 at.partition.value(), epoch);
+    }
+    const bool is_denied = admin::refusal_of(first) == ErrorCode::cluster_authorization_failed;
+    start.offset = std::max(start.offset, first.value_or(is_denied && start.lag == 0 ? end : 0));
+    if (start.lag > 0 && start.lag < end - start.offset) {
+        say_of_group(round.found.differences, id,
+                     fmt::format("{} finished records of {} are delivered again here, because {}",
+                                 end - start.offset - start.lag, at.to_string(),
+                                 first ? "an earlier one is not finished"
+                                       : "their state cannot be read, which needs ClusterAction: " +
+                                             first.error().message));
+    }
+    co_return {};
 }
 
 // Java's consumer reads nothing while its committed epoch is above the leader's.
@@ -336,7 +367,7 @@ Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
         const auto& offset = group.offsets.emplace_back(
             at.topic, at.partition.value(), std::min(theirs->offset, *end),
             keeps_epoch ? std::max(theirs->leader_epoch, -1) : -1, theirs->metadata);
-        round.found.fingerprint += std::hash<std::string>{}(fmt::format(
+        round.fingerprints[at] += std::hash<std::string>{}(fmt::format(
             "{} {} {} {}", at.to_string(), offset.offset, offset.leader_epoch, group_id));
     }
     if (group.offsets.empty()) {
@@ -348,6 +379,61 @@ Status OffsetCopy::take_offsets(Round& round, const std::string& group_id,
     return status;
 }
 
+// A source that has gone back gives the same offsets to other records. So positions count only when
+// the leader here has found its log to be the source's, in a fetch that began after they were read.
+Job<> OffsetCopy::confirm(Round& round) {
+    const Instant read_at = x_loop.now();
+    const mirror::MirrorRecords& mirrors = x_link.controls.records;
+    std::erase_if(x_readings, [&](const auto& one) { return !mirrors.contains(one.first.topic); });
+    for (const auto& [at, fingerprint] : round.fingerprints) {
+        round.found.fingerprint += fingerprint;
+        if (x_readings[at].first != fingerprint) {
+            x_readings[at] = {fingerprint, read_at};
+        }
+    }
+    int looks = 0;
+    while (!std::ranges::all_of(round.topics, [&](const auto& topic) {
+        return is_decided(round, topic.first, looks < kConfirmationLooksMax);
+    })) {
+        CO_TRY(co_await jobs::after(x_loop, kConfirmationStep * ++looks));
+        CO_TRY(co_await x_link.controls.reports.poll());
+    }
+    round.found.idle_time += x_loop.now() - read_at;
+    co_return {};
+}
+
+// Takes the partitions out of the round whose leaders will not confirm their positions.
+bool OffsetCopy::is_decided(Round& round, const std::string& topic, bool may_wait) const {
+    Round::Topic& noted = round.topics.at(topic);
+    const auto record = value_or(x_link.controls.records, topic, nullptr);
+    const auto* own = x_link.controls.services.metadata.topic(topic);
+    // A cut or a cut-over may have begun since the round did. Both raise the floor.
+    if (record == nullptr || own == nullptr || own->id != noted.own_id || !record->fetches() ||
+        record->epoch_floor != noted.record->epoch_floor) {
+        noted.ends.clear();
+        return true;
+    }
+    for (const PartitionFacts& one : x_link.controls.reports.facts_of(topic, *record).partitions) {
+        const kafka::TopicPartition at{topic, kafka::PartitionId(one.index)};
+        if (!round.fingerprints.contains(at) || !noted.ends.contains(one.index) ||
+            x_loop.now() - 1ms * one.source_age_ms >= x_readings.at(at).second) {
+            continue;
+        }
+        const bool is_copying = one.has_leader &&
+                                one.stop(*record).cause == mirror::StopCause::none &&
+                                (one.report == nullptr || one.report->problem.empty());
+        if (is_copying && may_wait) {
+            return false;
+        }
+        noted.ends.erase(one.index);
+        if (is_copying || round.is_final) {
+            round.note(fail(Errc::busy, fmt::format("the positions in {} wait for its next fetch",
+                                                    at.to_string())));
+        }
+    }
+    return true;
+}
+
 Job<> OffsetCopy::commit(Round& round) {
     api::Services& services = x_link.controls.services;
     if (services.metadata.topic(kafka::kGroupTopic) == nullptr && !round.groups.empty()) {
@@ -356,10 +442,8 @@ Job<> OffsetCopy::commit(Round& round) {
     std::vector<std::pair<std::int32_t, std::vector<Group>>> requests;
     std::map<std::int32_t, std::vector<Group>> by_broker;
     for (Group& group : round.groups) {
-        // A cut-over may have begun since the round did.
         std::erase_if(group.offsets, [&](const auto& offset) {
-            const auto record = x_link.controls.records.find(offset.topic);
-            return record == x_link.controls.records.end() || !record->second->fetches();
+            return round.end_of(offset.topic, offset.partition) == nullptr;
         });
         const kafka::TopicPartition home = services.groups.partition_of(group.group_id);
         const auto* partition = services.metadata.partition(home.topic, home.partition.value());

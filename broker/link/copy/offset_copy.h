@@ -17,11 +17,11 @@ class OffsetCopy {
         std::vector<std::string> streams_groups = {};  // this cluster lacks their protocol
         // Parts of the pattern for which the source shows no group, perhaps for lack of Describe.
         std::vector<std::string> unseen = {};
-        std::vector<std::string> gone =
-            {};  // they keep copied positions that the source has dropped
+        std::vector<std::string> gone = {};  // they keep positions that the source has dropped
         // These are sentences. A promotion waits until no conflict is left.
         std::vector<std::string> differences = {};
         std::vector<std::string> conflicts = {};
+        Duration idle_time = {};  // for so long the round has asked the source nothing
     };
 
     explicit OffsetCopy(LinkContext& link) : x_link(link) {}
@@ -31,6 +31,7 @@ class OffsetCopy {
     // not hold the others up. One round runs at a time.
     Job<Found> run(bool is_final);
     const Found& last() const { return x_last; }  // of the rounds that are not final
+    bool misses_unstarted_groups() const { return x_denied_until.has_value(); }
 
  private:
     struct Round;
@@ -43,6 +44,10 @@ class OffsetCopy {
     Job<> fetch_groups(Round& round);
     Job<admin::GroupOffsets> fetch_group(Round& round, kafka::BrokerId broker,
                                          const std::string& id);
+    Job<> pass_finished(Round& round, const std::string& id, const kafka::TopicPartition& at,
+                        admin::GroupOffset& start);
+    Job<> confirm(Round& round);
+    bool is_decided(Round& round, const std::string& topic, bool may_wait) const;
     Job<> copy_settings(Round& round);
     static Status take_offsets(Round& round, const std::string& group_id,
                                const admin::GroupOffsets& offsets);
@@ -50,10 +55,14 @@ class OffsetCopy {
     Job<> send(Round& round, std::int32_t broker, const std::vector<Group>& groups);
 
     LinkContext& x_link;
-    jobs::Turns x_places{x_link.controls.runtime.loop, kRoundsMax};  // of rounds that run or wait
-    jobs::Turns x_running{x_link.controls.runtime.loop, 1};
+    runtime::Loop& x_loop = x_link.controls.runtime.loop;
+    jobs::Turns x_places{x_loop, kRoundsMax};  // of rounds that run or wait
+    jobs::Turns x_running{x_loop, 1};
     Found x_last;
+    // The fingerprint of all positions in a partition, and when it was first read.
+    std::map<kafka::TopicPartition, std::pair<std::uint64_t, Instant>> x_readings;
     std::optional<Instant> x_settings_due = Instant();  // absent if the source has none
+    std::optional<Instant> x_denied_until;              // the list of groups with settings
     std::vector<std::string> x_setting_differences;
 };
 

@@ -9,6 +9,7 @@ constexpr Duration kSettingsInterval = 5s;
 constexpr Duration kAfterChange = 200ms;
 constexpr Duration kDrainInterval = 200ms;
 constexpr std::string_view kTopicsChore = "topics";
+constexpr std::string_view kGroupsChore = "groups";
 constexpr std::string_view kDrainChore = "promotion";
 
 }  // namespace
@@ -31,7 +32,7 @@ void SourceWork::follow_record() {
     start(kTopicsChore, kTopicsInterval, [this] { return follow_topics(); });
     start(kDrainChore, kTopicsInterval, [this] { return watch_drain(); });
     start("settings", kSettingsInterval, [this] { return x_settings.run(); });
-    start("groups", kGroupsInterval, [this] { return copy_offsets(); });
+    start(kGroupsChore, kGroupsInterval, [this] { return copy_offsets(); });
     for (const GrantCopy& grants : kGrantCopies) {
         if (x_link.settings.*grants.is_wanted && x_link.copies_grants()) {
             start(grants.kind, kSettingsInterval, [this, &grants] { return grants.run(x_link); });
@@ -66,7 +67,8 @@ Job<> SourceWork::follow_topics() {
 
 Job<> SourceWork::copy_offsets() {
     if (x_link.has_fetching_topics()) {
-        CO_TRY(co_await x_offsets.run(false));
+        const OffsetCopy::Found found = CO_TRY(co_await x_offsets.run(false));
+        x_chores.at(kGroupsChore).note_idle(found.idle_time);
     }
     co_return {};
 }
@@ -95,9 +97,8 @@ Job<> SourceWork::count_late_records() {
         }
         for (auto at = ends->lower_bound({topic.name, kafka::PartitionId(0)});
              at != ends->end() && at->first.topic == topic.name; ++at) {
-            const auto cut = topic.record->cut_overs.find(at->first.partition.value());
             const std::int64_t copied =
-                cut == topic.record->cut_overs.end() ? 0 : cut->second.offset;
+                value_or(topic.record->cut_overs, at->first.partition.value(), {}).offset;
             late += std::clamp<std::int64_t>(at->second - copied, 0, INT64_MAX - late);
         }
     }
@@ -105,8 +106,7 @@ Job<> SourceWork::count_late_records() {
 }
 
 std::int64_t SourceWork::late_records(const std::string& topic) const {
-    const auto found = x_late_records.find(topic);
-    return found == x_late_records.end() ? -1 : found->second;
+    return value_or(x_late_records, topic, -1);
 }
 
 std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() const {
@@ -128,9 +128,7 @@ std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() 
     for (const auto& [kind, chore] : x_chores) {
         add(kind, chore.problem());
     }
-    if (const auto differences = x_link.all_differences(); !differences.empty()) {
-        problems.push_back({"differences", summary_of(differences)});
-    }
+    add("differences", summary_of(x_link.all_differences()));
     return problems;
 }
 
