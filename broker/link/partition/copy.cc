@@ -50,12 +50,14 @@ bool starts_inside(const OwnLog& log, const log::BatchHeader& header) {
     return log.is_empty() && header.base_offset < log.end && header.last_offset() >= log.end;
 }
 
-Stop divergence(const log::EpochEnd& diverging, const OwnLog& log) {
-    std::int64_t common = std::min(diverging.end_offset, log.end);
-    if (const log::EpochEnd own = log.epochs.end_of(diverging.epoch, log.end); own.epoch >= 0) {
-        common = std::min(common, own.end_offset);
-    }
-    return {StopCause::diverged, common, log.end};
+// The logs may have parted anywhere among the records below the source's `start`.
+Stop diverged_at(std::int64_t first, std::int64_t start, const OwnLog& log) {
+    return {StopCause::diverged, std::min(first, first > start ? log.end : log.start), log.end};
+}
+
+std::int64_t common_end(const log::EpochEnd& diverging, const OwnLog& log) {
+    const log::EpochEnd own = log.epochs.end_of(diverging.epoch, log.end);
+    return std::min({diverging.end_offset, log.end, own.epoch >= 0 ? own.end_offset : log.end});
 }
 
 }  // namespace
@@ -157,9 +159,17 @@ Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const R
         at += header->size;
         if (is_first && verifies(log) && header->last_offset() >= log.end - 1) {
             if (const auto stop = difference(*x_last, *header)) {
-                return *stop;
+                return stop->cause == StopCause::diverged
+                           ? diverged_at(stop->first, answer.log_start, log)
+                           : *stop;
             }
             x_is_verified = true;
+            // The source has removed the batch. Only a request at the end tells whether it had it.
+            if (header->base_offset >= log.end &&
+                (x_parted_at || header->leader_epoch != x_last->leader_epoch)) {
+                return Wait{};
+            }
+            x_parted_at.reset();
             if (header->last_offset() < log.end) {
                 continue;
             }
@@ -185,7 +195,7 @@ Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const R
 Copy::Step Copy::answered(const Response& answer, const OwnLog& log, const Rules& rules) {
     x_ranges_in_vain = 0;
     if (answer.diverging.epoch >= 0 && answer.diverging.end_offset >= 0) {
-        return divergence(answer.diverging, log);
+        return diverged_at(common_end(answer.diverging, log), answer.log_start, log);
     }
     if (answer.diverging.epoch >= 0 || answer.high_watermark < 0) {
         return Wait{"the source's answer has no offsets"};
@@ -196,6 +206,8 @@ Copy::Step Copy::answered(const Response& answer, const OwnLog& log, const Rules
         if (std::exchange(x_asks_at_end, is_short)) {
             return is_short ? Step(Append{}) : Wait{};
         }
+    } else if (x_parted_at) {
+        return diverged_at(*x_parted_at, answer.log_start, log);
     }
     // Without records here, no deleted key and no open transaction can live on.
     return take_batches(answer, log, log.is_empty() ? Rules{rules.epoch_floor} : rules);
@@ -206,7 +218,7 @@ Copy::Step Copy::range_known(std::int64_t start, std::int64_t end, const OwnLog&
         return log.is_new() ? Step(StartAt{start}) : Stop{StopCause::range_lost, log.end, start};
     }
     if (end < log.end) {
-        return Stop{StopCause::diverged, end, log.end};
+        return diverged_at(end, start, log);
     }
     if (start == log.end && verifies(log)) {
         x_is_verified = true;  // the source has deleted the batch

@@ -43,11 +43,10 @@ class Copy {
     struct StartAt {  // the log is new, and the source's begins there
         std::int64_t offset = 0;
     };
-    struct AskRange {};  // the source's log start and high watermark are needed
     struct Wait {
         std::string problem;  // empty if the next request may follow at once
     };
-    using Step = std::variant<Append, StartAt, AskRange, Wait, Stop>;
+    using Step = std::variant<Append, StartAt, Wait, Stop>;
 
     struct Position {
         std::int64_t offset = 0;
@@ -61,6 +60,7 @@ class Copy {
         std::int64_t high_watermark = 0;
         BytesView records = {};
         std::size_t checked_bytes = 0;  // the checksums in these first bytes are right
+        std::int64_t log_start = -1;
     };
     struct Rules {
         std::int32_t epoch_floor = 0;
@@ -72,6 +72,8 @@ class Copy {
     void set_last_batch(const log::BatchHeader& header) { x_last = header; }
     // Another connection or leader serves the partition. The last batch is compared again.
     void reconnected();
+    // An order has ended a divergence from this offset on. Only an equal batch refutes it.
+    void doubt_from(std::int64_t offset) { x_parted_at = offset; }
 
     Position position(const OwnLog& log) const;
     // The step's Append must be performed before the next call.
@@ -79,7 +81,7 @@ class Copy {
     // The source has answered OFFSET_OUT_OF_RANGE, and then given its range.
     Step range_known(std::int64_t start, std::int64_t end, const OwnLog& log);
     // Whether the source is known to have the last batch of the copy.
-    bool is_verified(const OwnLog& log) const { return !verifies(log); }
+    bool is_verified(const OwnLog& log) const { return !verifies(log) && !x_parted_at; }
 
  private:
     bool verifies(const OwnLog& log) const;
@@ -90,6 +92,7 @@ class Copy {
 
     std::optional<log::BatchHeader> x_last;
     bool x_is_verified = false;
+    std::optional<std::int64_t> x_parted_at;
     bool x_asks_at_end = false;   // the last batch is above the source's high watermark
     bool x_omits_epoch = false;   // the source has no record of leader epochs
     int x_ranges_in_vain = 0;     // in a row

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/link/partition/seal.h"
+#include "lib/base/collections.h"
 #include "lib/base/limited_log.h"
 
 namespace millrace::broker::mirror {
@@ -116,7 +117,11 @@ void MirrorPartition::update(std::shared_ptr<const MirrorRecord> record) {
     if (before->resumes != x_record->resumes ||
         (before->phase != x_record->phase && x_record->phase == Phase::rewinding)) {
         x_is_sealed = false;
-        x_stop = {};
+        const Stop ended =
+            value_or(before->stops, x_id.partition.value(), std::exchange(x_stop, {}));
+        if (ended.cause == StopCause::diverged && !own_log(partition->log()).is_empty()) {
+            x_copy.doubt_from(ended.first);
+        }
         x_low_epoch_since.reset();
         x_problem.clear();
         x_copy.reconnected();
@@ -150,9 +155,8 @@ void MirrorPartition::set_source_stop(StopCause cause) {
 }
 
 Stop MirrorPartition::stop(const log::PartitionLog& log) const {
-    if (const auto stored = x_record->stops.find(x_id.partition.value());
-        stored != x_record->stops.end()) {
-        return stored->second;
+    if (const Stop* stored = find_value(x_record->stops, x_id.partition.value())) {
+        return *stored;
     }
     const bool has_own = log.epochs().epoch_at(log.log_end_offset() - 1) >= x_record->epoch_floor;
     if (!has_own && !x_has_copied &&
@@ -176,8 +180,7 @@ bool MirrorPartition::is_in_fetching_epoch(const replica::Partition& partition) 
 }
 
 bool MirrorPartition::accepts_source_epoch(std::int32_t epoch) {
-    const replica::Partition* partition = led();
-    const std::int32_t own = partition == nullptr ? -1 : partition->log().epochs().latest();
+    const std::int32_t own = last_epoch();
     if (epoch < 0 || epoch >= own || own >= x_record->epoch_floor) {
         x_low_epoch_since.reset();
         return true;
@@ -333,7 +336,8 @@ std::size_t MirrorPartition::take(const Response& answer, const kafka::ReceivedR
         {.diverging = {answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset},
          .high_watermark = answer.high_watermark,
          .records = answer.records.bytes,
-         .checked_bytes = received.checked_bytes},
+         .checked_bytes = received.checked_bytes,
+         .log_start = answer.log_start_offset},
         own_log(log), rules);
     const auto* append = std::get_if<Copy::Append>(&step);
     if (append == nullptr) {
@@ -437,9 +441,8 @@ void MirrorPartition::advance_phase(replica::Partition& partition) {
     }
     const CutOver copy =
         end_of_copy(log.epochs(), log.log_end_offset(), log.producers(), x_record->epoch_floor);
-    if (const auto noted = x_record->cut_overs.find(x_id.partition.value());
-        noted != x_record->cut_overs.end() && noted->second.offset != copy.offset &&
-        noted->second.aborted != copy.aborted) {
+    const CutOver* noted = find_value(x_record->cut_overs, x_id.partition.value());
+    if (noted != nullptr && noted->offset != copy.offset && noted->aborted != copy.aborted) {
         return;  // the controller has to list these transactions first
     }
     for (const Bytes& batch : sealing_batches(copy, log.log_end_offset(), x_record->epoch_floor,

@@ -76,6 +76,38 @@ TEST_CASE("A divergence stops the copy where both logs part") {
     REQUIRE(std::get<Stop>(step) == Stop{StopCause::diverged, common, 15});
 }
 
+TEST_CASE("Records that a diverged source has deleted do not count as common") {
+    Copied mirror;
+    const Stop whole{StopCause::diverged, 0, 15};
+    const auto stop_for = [&](const Copy::Response& answer) {
+        return std::get<Stop>(mirror.copy.answered(answer, mirror.own(), mirror.rules));
+    };
+    REQUIRE(stop_for({.diverging = {4, 12}, .log_start = 11}).first == 12);
+    REQUIRE(stop_for({.diverging = {4, 12}, .log_start = 12}) == whole);
+    REQUIRE(std::get<Stop>(mirror.copy.range_known(12, 12, mirror.own())) == whole);
+    mirror.copy.reconnected();
+    const Bytes other = batch_at(10, 5, 5);
+    REQUIRE(stop_for({.high_watermark = 20, .records = other, .log_start = 10}) == whole);
+}
+
+TEST_CASE("Only an equal batch refutes a divergence that was found before") {
+    Copied mirror;
+    mirror.copy.reconnected();
+    mirror.copy.doubt_from(12);
+    SECTION("the source has the batch again") {
+        mirror.take(batch_at(10, 5, 4));
+        REQUIRE(mirror.copy.is_verified(mirror.own()));
+    }
+    SECTION("the source has deleted or compacted it") {
+        const bool is_deleted = GENERATE(true, false);
+        is_deleted ? mirror.copy.range_known(15, 20, mirror.own())
+                   : mirror.take(batch_at(15, 1, 4));
+        REQUIRE_FALSE(mirror.copy.is_verified(mirror.own()));
+        REQUIRE(std::get<Stop>(mirror.take(batch_at(15, 1, 4))) ==
+                Stop{StopCause::diverged, 12, 15});
+    }
+}
+
 TEST_CASE("After a new connection the last batch is fetched again and compared") {
     Copied mirror;
     mirror.copy.reconnected();
@@ -91,6 +123,10 @@ TEST_CASE("After a new connection the last batch is fetched again and compared")
     SECTION("other records at the same offsets and epoch stop the copy") {
         const auto step = mirror.take(joined({batch_at(10, 5, 4, {}, "w"), batch_at(15, 1, 4)}));
         REQUIRE(std::get<Stop>(step) == Stop{StopCause::records_differ, 10});
+    }
+    SECTION("a source that has compacted it away is asked where its epoch ends") {
+        mirror.take(batch_at(15, 1, 5));
+        REQUIRE(mirror.copy.position(mirror.own()) == Copy::Position{15, 4});
     }
     SECTION("an empty answer proves nothing") {
         mirror.take({});
