@@ -94,6 +94,9 @@ foreach(scenario leaders new-replica two-disks unclean-election retention delete
   add_test(NAME sim/${name}_long COMMAND sim_test --tier ${scenario} --first 1001 --seeds 50)
   set_tests_properties(sim/${name}_long PROPERTIES TIMEOUT 3600)
 endforeach()
+# In this seed a leader always has more to upload, and its disk must keep up with the uploads.
+add_test(NAME sim/tier_busy_leader_long COMMAND sim_test --tier pages --seed 796726934500)
+set_tests_properties(sim/tier_busy_leader_long PROPERTIES TIMEOUT 3600)
 # Backups and restores. Only some of these worlds fit into make test; make proof has them all.
 foreach(scenario cuts window one-topic generations compaction purge unclean-election clone)
   string(REPLACE "-" "_" name backup_${scenario})

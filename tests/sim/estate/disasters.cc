@@ -148,16 +148,21 @@ Status Disasters::restore_from_backup() {
     return take_into_service(site);
 }
 
-// Restarts give the original, and so its mirrors, later leader epochs than the copy has. While the
-// store is down, nothing makes the copy raise its own.
+// With several brokers, restarts give the original and its mirrors later leader epochs than the copy
+// has. While the store is down, nothing makes the copy raise its own.
 Status Disasters::restore_all_volumes() {
     TRY(x_estate.calm_down());
     Location& site = hit_any_site("old volumes");
-    const bool is_store_down = &site == &x_estate.primary() && x_random.chance(0.5);
+    const bool is_store_down =
+        &site == &x_estate.primary() && (site->site.broker_count() > 1 || x_random.chance(0.5));
     const Instant copied = x_world.now();
     Cluster& copy = copy_volumes(site);
     for (std::uint64_t left = is_store_down ? 4 : x_random.below(2); left > 0; --left) {
         const std::string broker = site->site.broker(site->any_broker());
+        if (is_store_down) {
+            x_world.stop(broker);
+            x_world.run_until([&] { return !x_world.running(broker); }, 5s);
+        }
         x_world.crash(broker, CrashKind::process);
         x_world.start(broker);
         TRY(site->heal());
@@ -175,7 +180,8 @@ Status Disasters::restore_all_volumes() {
     }
     TRY(copy.heal());
     TRY(take_into_service(site));
-    return await_cut(site);
+    TRY(await_cut(site));
+    return is_store_down && x_random.chance(0.5) ? x_operator.converge() : Status{};
 }
 
 Status Disasters::restore_coordinator() {

@@ -127,6 +127,11 @@ Status LinkOperator::give(Location& site, Order order) {
             const std::int64_t from = TRY(number_after(text.substr(at), "from offset"));
             release_tail(site, place, x_reads_counts ? from : INT64_MAX, text);
         }
+        if (const auto at = text.find(" offsets of " + place.to_string());
+            at != std::string::npos && x_reads_counts) {
+            const std::int64_t head = TRY(number_after(text.substr(text.rfind(' ', at - 1)), " "));
+            site.holdings.release(place, 0, site.logs.at(place).start + head);
+        }
     }
     order.remedy = std::to_underlying(LinkRemedy::set_aside_tail);
     return send(site, order);
@@ -261,8 +266,7 @@ Status LinkOperator::try_attaching(const LinkStatus& status, const std::string& 
         return look_again(give(site, LinkAction::create));
     }
     TRY(tend(site, status));
-    if (kafka::is_cut_over(state_of(status)) && !x_estate.has_hidden_gaps &&
-        x_estate.random.chance(0.3)) {
+    if (kafka::is_cut_over(state_of(status)) && x_estate.random.chance(0.3)) {
         return look_again(give(site, LinkAction::remove));
     }
     if (!x_estate.primary().addresses.contains(source_of(status))) {
