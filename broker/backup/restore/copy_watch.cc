@@ -12,6 +12,8 @@ namespace {
 constexpr Duration kCopyPollMin = 50ms;
 constexpr Duration kCopyPollMax = 1s;
 constexpr Duration kCopyPollPerPartition = 50us;
+// A replica pauses when its next append would not fit.
+constexpr std::int64_t kCopyRoomMin = 2 << 20;
 
 }  // namespace
 
@@ -97,7 +99,7 @@ std::string CopyWatch::why_waiting() const {
 Job<> CopyWatch::name_full_disks(std::string& problem) {
     for (const std::int32_t broker : x_context.live_brokers()) {
         const auto room = co_await x_context.room_of(broker);
-        if (room && *room <= 0 && !problem.contains(no_room_text(broker))) {
+        if (room && *room < kCopyRoomMin && !problem.contains(no_room_text(broker))) {
             problem += (problem.empty() ? "" : "; ") + no_room_text(broker);
         }
     }

@@ -4,6 +4,7 @@
 Usage: restore_plans.py BIN [PART...]
 """
 import concurrent.futures
+import fcntl
 import json
 import os
 import pty
@@ -413,45 +414,47 @@ def room_never_comes(rig):
 
 
 def room_goes_after_the_plan(rig):
-    """The volume of a leader and its follower fills up while that leader's bucket is not mounted."""
-    volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=100m", "tmpfs")
+    """A leader and its follower share a volume, so the plan counts its room twice."""
+    def problem():
+        return backups.describe()["restores"][-1]["problem"]
+
+    volume = mount(rig.stack, rig.stack.enter_context(folder_of_images()) / "disk", "mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs")
     store, site, backups = original(rig, 2)
-    site.create("events", 2)
-    for place in (places := site.places("events")):
-        write_cuts(site, backups, place, "kept")
+    place = site.create("events")
+    site.cluster.kcat("-P", "-t", "events", "-Xacks=all", lines=("r" * 999 + "\n") * 33_000).check_returncode()
+    backups.await_cut()
     site.kill()
-    target = rig.new_site(store.properties(), 2, EXPECTS_RESTORE)
+    target = rig.new_site(store.properties(), 2, [*EXPECTS_RESTORE, "min.insync.replicas=2"])
     for broker in target.brokers:
         broker.data = volume / str(broker.id)
-    other, bare = target.brokers[1 - target.start().cluster.controller()], Directory(rig.folder / "bare")
-    other.stop()
-    other.settings += bare.properties()
     backups = Backups(target.start().router)
     restore_id = backups.run("restore")["restore_id"]
-    backups.wait(lambda found: found["restores"][-1]["state"] == "copying" and found["restores"][-1]["done_bytes"] > 0, "a part is copied")
-    (volume / "other").write_bytes(bytes(shutil.disk_usage(volume).free - (1 << 20)))
-    target.await_log("is full", other)
-    shutil.copytree(store.folder, bare.folder, dirs_exist_ok=True)
-    texts = ["events-", "backup cancel", *(f"a disk of broker {broker.id} has reached its reserve" for broker in target.brokers)]
+    texts = ["backup cancel", *(f"a disk of broker {broker.id} has reached its reserve" for broker in target.brokers)]
     rig.checks.check("the restore says whose disks it waits for, and what to do",
-                     holds_within(lambda: all(text in backups.describe()["restores"][-1]["problem"] for text in texts), 30),
-                     backups.describe()["restores"][-1]["problem"])
-    (volume / "other").unlink()
+                     holds_within(lambda: all(text in problem() for text in texts), 30), problem())
+    run("mount", "-o", "remount,size=200m", volume)
     backups.await_service(restore_id)
-    rig.checks.equal("it goes on when there is room", [target.values(place) for place in places], [["kept"]] * 2)
+    rig.checks.equal("it goes on when there is room", target.offset(place), 33_000)
 
 
 def window_moves_on(rig):
-    """The target's coordinator hangs between the choice of the cut and its pin."""
+    """A lease on the metadata holds the target up between the choice of the cut and its pin."""
     store, site, backups = original(rig, settings=SHORT_WINDOW)
     write_cuts(site, backups, place := site.create("events"), "kept")
-    target, of_target = restore_target(rig, store, settings=["zookeeper.session.timeout.ms=40000"])
-    of_target.run("plan")
-    target.coordinator.process.send_signal(signal.SIGSTOP)
+    site.stop()
+    seen, copied_at = Directory(shutil.copytree(store.folder, rig.folder / "seen")), now_millis()
+    source = site.start().cluster_id()
+    wait(lambda: backups.listing(source)["oldest"]["time_ms"] > copied_at, "the copied cuts leave the window")
+    site.stop()
+    target, of_target = restore_target(rig, seen)
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
     with concurrent.futures.ThreadPoolExecutor() as threads:
-        restore, chosen_by = threads.submit(of_target.restore), now_millis() + 1000
-        wait(lambda: backups.listing(site.cluster_id())["oldest"]["time_ms"] > chosen_by, "the chosen cut leaves the window")
-        target.coordinator.process.send_signal(signal.SIGCONT)
+        with (seen.folder / max(key for key in seen.objects() if "/metadata/" in key)).open() as metadata:
+            fcntl.fcntl(metadata, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            restore = threads.submit(of_target.restore)
+            wait(lambda: fcntl.fcntl(metadata, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "the target has chosen its cut")
+            shutil.rmtree(seen.folder / source)
+            shutil.copytree(store.folder / source, seen.folder / source)
         restore.result()
     rig.checks.equal("the latest state is restored from a later cut", target.values(place), ["kept"])
 
