@@ -183,13 +183,6 @@ class LinkCommand {
 
     Status update(const LinkSettings& settings) {
         const LinkViews before = TRY(describe({}));
-        constexpr std::string_view kFollows = kafka::link_setting::kFollowLogStart;
-        if (setting_of(before.front(), kFollows) == "false" && !settings.contains(kFollows) &&
-            x_task.remedy != kafka::LinkRemedy::set_aside_tail) {
-            return invalid(
-                "the link keeps the records that its source has deleted; repeat --keep-log-start, "
-                "or give --set-aside-tail to delete them here too");
-        }
         const kafka::LinkChange change = TRY(alter(LinkAction::update, settings));
         print_flushed("Updated link {}.\n", x_task.name);
         std::vector<std::string> dropped;

@@ -11,7 +11,7 @@ from harness.faults.kafka_proxy import KafkaProxy
 from harness.servers.rig import run_parts
 from harness.servers.site_rights import (ALL, AUTHORIZER, DENY, DESCRIBE, GROUP, PREFIXED, READ, WRITE, acl, grant, quotas, revoke,
                                          set_quota, users)
-from harness.servers.sites import EARLIEST, TOPIC
+from harness.servers.sites import TOPIC
 
 GUARDED = [AUTHORIZER, "super.users=User:ANONYMOUS"]
 OPEN = [AUTHORIZER, "allow.everyone.if.no.acl.found=true"]
@@ -141,19 +141,6 @@ def reversal_from_kafka(rig):
     rig.checks.equal("the ACLs arrive", users(west), {"eve"})
 
 
-def forgotten_option(rig):
-    east, west = two_sites(rig)
-    link = follow(rig, east, west, "--keep-log-start")
-    east.trim("t-0", 1)
-    update = "update", "--source", east.addresses, "--topics", "t"
-    rig.checks.check("an update that would delete the kept records is refused", "--keep-log-start" in link.run(*update, status=1))
-    link.run(*update, "--keep-log-start")
-    link.run("status", "--wait")
-    rig.checks.equal("they stay", west.values("t-0"), ["a"])
-    link.run(*update, "--set-aside-tail")
-    link.wait(lambda: west.offset("t-0", EARLIEST) == 1, "they are deleted on request")
-
-
 def kept_records(rig):
     east, west = two_sites(rig, ["log.retention.ms=600000"])
     east.configure("t", {"segment.ms": "6000", "retention.ms": "900000"})
@@ -186,6 +173,5 @@ def tiered_mirror(rig):
 
 
 if __name__ == "__main__":
-    PARTS = [way_back, single_topics, local_changes, lock_out, ranges, default_access, reversal_from_kafka, forgotten_option,
-             kept_records, tiered_mirror]
+    PARTS = [way_back, single_topics, local_changes, lock_out, ranges, default_access, reversal_from_kafka, kept_records, tiered_mirror]
     sys.exit(run_parts("link_rights", PARTS, sys.argv[1], sys.argv[2:]))
