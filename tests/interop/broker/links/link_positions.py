@@ -216,6 +216,34 @@ def cut_lowers_all(sites):
     checks.equal("a reset at the other site comes back", east.committed("reset"), {PLACE: 3})
 
 
+def source_goes_back(sites):
+    """The link takes some seconds to stop for a leader epoch that went back, and reads the source's positions meanwhile."""
+    east, west, link = sites.begin(sites.site("east", 2))
+    east.commit("g", PLACE, 10)
+    set_start(east, 10)
+    east.kill()
+    subprocess.run(["cp", "-a", "--sparse=always", east.folder, sites.folder / "old"], check=True)
+    east.start()
+    follow(link, "--replication-factor", "1")
+    for broker in east.brokers * 3:
+        link.wait(east.is_in_sync, "both replicas are in sync")
+        broker.stop()
+        east.start()
+    fill(east, 10)
+    link.await_copy(PLACE)
+    link.await_offsets("g", {PLACE: 10})
+    link.wait(lambda: start_of(west) == [10], "the queue is copied")
+    east.kill()
+    east.folder.rename(sites.folder / "lost")
+    (sites.folder / "old").rename(east.folder)
+    fill(east.start(), 5)
+    east.commit("g", PLACE, 15)
+    set_start(east, 15)
+    checks.check("the link stops", "epoch went back" in link.await_stop(PLACE))
+    link.run("failover")
+    checks.equal("positions among other records are not copied", (west.committed("g"), start_of(west)), ({PLACE: 10}, [10]))
+
+
 def three_ways(sites):
     east, west, link = sites.begin()
     groups = "g", "moved", "torn"
@@ -306,7 +334,8 @@ def main(binaries, *names):
     if "from_kafka" in names and kafka_4_jars() is None:
         print("skipped: Kafka 4 cannot be had on this machine")
         return SKIPPED
-    usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways, broker_down, too_few_replicas, large_copy_back,
+    usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways,
+             source_goes_back, broker_down, too_few_replicas, large_copy_back,
              settings_go_back, settings_after_a_failover, groups_that_cannot_follow]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
