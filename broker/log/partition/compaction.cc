@@ -514,7 +514,7 @@ Status Compaction::replace(LogParts& log) {
     TRY(drop_segments(log, log.segments().all().find(base), log.segments().all().lower_bound(end),
                       std::chrono::milliseconds(log.config().file_delete_delay_ms)));
     log.segments().replace(x_replacement);
-    TRY(save_segment_list(log));
+    TRY(list_segment(log, base));
     TRY(log.producers().remove_snapshots([&](std::int64_t at) { return at > base && at < end; }));
     x_group_first = x_group_end;
     run(&Compaction::sync_folder, &Compaction::begin_group);

@@ -121,6 +121,14 @@ Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::It
     return has_changed ? write_list(log, true) : Status{};
 }
 
+Status list_segment(LogParts& log, std::int64_t base_offset) {
+    if (base_offset != log.segments().begin()->first) {
+        return save_segment_list(log);
+    }
+    TRY(log.queue()->sync_folder());
+    return write_list(log, true);
+}
+
 Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hints,
                                              FolderContent& content) {
     const bool is_synced = hints.clean || hints.recovery_point == kUnknownRecoveryPoint ||
@@ -200,7 +208,8 @@ void judge_gaps(PartitionLog& log) {
 }
 
 Status update_segment_list(LogParts& log, const SegmentCensus& census) {
-    if (!census.missing.empty()) {
+    if (!census.missing.empty() ||
+        (census.list && !census.list->sizes.contains(log.segments().begin()->first))) {
         return write_list(log, true);  // the other evidence does not outlive a crash
     }
     const bool needs_list = census.has_list_file || log.tier().is_marked() || log.tier().guess() ||

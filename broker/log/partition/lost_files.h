@@ -10,6 +10,9 @@ namespace millrace::broker::log {
 // the segments, and does not sync. The second one precedes their removal, and does.
 Status save_segment_list(LogParts& log);
 Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last);
+// Saves the list for a segment that has joined the log. A start takes all offsets before the list
+// for deleted, so the entry of a first segment is synced.
+Status list_segment(LogParts& log, std::int64_t base_offset);
 
 // Adds a damaged segment to a loading log for each missing one, and removes the other indexes that
 // have no segment.

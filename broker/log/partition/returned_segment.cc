@@ -80,7 +80,7 @@ Status ReturnedSegment::install(PartitionLog& log, BytesView snapshot) {
                                             std::string(kReturningSuffix));
         TRY(segment->change_suffix(""));
         parts.segments().put(segment);
-        TRY(save_segment_list(parts));
+        TRY(list_segment(parts, base_offset));
         if (!snapshot.empty()) {
             TRY(parts.producers().store_snapshot(base_offset, snapshot));
         }

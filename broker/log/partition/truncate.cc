@@ -135,7 +135,7 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     log.producers().replace(std::move(before.producers));
     log.epochs() = std::move(before.epochs);
     log.durability().save_epochs();
-    TRY(save_segment_list(log));
+    TRY(list_segment(log, offset));
     return log.durability().note_restart(lowers_start);
 }
 

@@ -2,6 +2,7 @@
 #include "broker/log/directory/give_up.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/segment_list.h"
+#include "broker/log/partition/compaction.h"
 #include "broker/log/partition/doubts.h"
 #include "tests/unit/broker/log/restarted_directory.h"
 
@@ -116,6 +117,32 @@ TEST_CASE("Segments that were removed from a stopped log stay damaged until thei
     REQUIRE_FALSE(Reader(own.log()).read({removed.back() + 5, 35, 1, true}));
     Replica other;
     own.repair_from(other);
+}
+
+TEST_CASE("A first segment that was replaced before a loss of power is missed if it is removed") {
+    Replica own;
+    if (GENERATE(false, true)) {
+        REQUIRE(own.log().truncate_fully_and_start_at(0));
+        own.settle();
+        own.fill(35);
+    } else {
+        own.assign(true, false);
+        CompactionPlan plan = compaction_plan_of(own.log().parts());
+        plan.end = 10;
+        broker::log::compact(own.log().parts(), plan,
+                             {.lane = runtime::DiskLane{7},
+                              .key_memory_bytes = 1 << 20,
+                              .load_factor = 0.9,
+                              .piece_bytes = 700,
+                              .pause = [](std::uint64_t) { return Duration{}; },
+                              .then = [](const auto& report) { REQUIRE(report); }});
+    }
+    own.settle();
+    REQUIRE(own.files.sync_directory("/logs/t-0"));
+    own.stop(false);
+    own.remove_segment(0);
+    own.start();
+    REQUIRE(own.damaged() == Bases{0});
 }
 
 TEST_CASE("A log without its newest segment is suspect, also without checkpoints") {
