@@ -8,25 +8,30 @@
 namespace millrace::broker::backup {
 namespace {
 
-Result<bool> has_other_batch_before(log::LogView& view, const ChunkRequest& request) {
+// The result has no batches yet.
+Result<Chunk> compare_batch_before(log::LogView& view, const ChunkRequest& request) {
     if (!request.last_crc || request.offset <= view.segments().begin()->first) {
-        return false;
+        return Chunk();
     }
     const log::ReadResult read = TRY(view.read({.offset = request.offset - 1,
                                                 .upper_bound = request.offset,
                                                 .whole_batch_min = true,
                                                 .reads_deleted = true}));
     if (read.size == 0) {
-        return false;
+        return Chunk{.is_uncompared = true};
     }
     const auto header = TRY(log::BatchCursor(read.file, read.position, read.position + read.size,
                                              log::kBatchHeaderBytes)
                                 .next_intact());
+    if (!header || header->crc == *request.last_crc) {
+        return Chunk();
+    }
     // Compaction changes a checksum only by removing records, or by noting when tombstones expire.
-    return header && header->crc != *request.last_crc &&
-           (!request.may_be_compacted ||
-            (header->magic >= 2 && header->record_count - 1 == header->last_offset_delta &&
-             (header->attributes & log::kDeleteHorizonBit) == 0));
+    const bool is_other =
+        !request.may_be_compacted ||
+        (header->magic >= 2 && header->record_count - 1 == header->last_offset_delta &&
+         (header->attributes & log::kDeleteHorizonBit) == 0);
+    return Chunk{.is_diverged = is_other, .is_uncompared = !is_other};
 }
 
 // Sets the end of the chunk. A gap at the end of a segment means that the next file is missing.
@@ -97,10 +102,10 @@ Status verify_range(log::LogView& view, log::ReadResult range) {
 }
 
 Result<Chunk> read_on_thread(log::LogView& view, const ChunkRequest& request) {
-    if (TRY(has_other_batch_before(view, request))) {
-        return Chunk{.is_diverged = true};
+    Chunk chunk = TRY(compare_batch_before(view, request));
+    if (chunk.is_diverged) {
+        return chunk;
     }
-    Chunk chunk;
     const auto ranges = TRY(find_ranges(view, request, chunk));
     if (request.continues && !ranges.empty() && ranges.front().base_offset < request.offset) {
         return Chunk{.is_diverged = true};

@@ -16,8 +16,9 @@ struct ChunkRequest {
 };
 
 struct Chunk {
-    bool is_diverged = false;  // the rest is empty then
-    SharedBytes batches = {};  // as many as fit into a piece, and at least one
+    bool is_diverged = false;    // the rest is empty then
+    bool is_uncompared = false;  // compaction has changed or removed the batch before it
+    SharedBytes batches = {};    // as many as fit into a piece, and at least one
     std::int64_t end_offset = 0;
     bool has_gaps = false;
     std::int32_t last_epoch = -1;

@@ -7,6 +7,7 @@
 #include "broker/backup/context/log_chunk.h"
 #include "broker/backup/restore/copy_watch.h"
 #include "broker/backup/restore/endings.h"
+#include "broker/metadata/history.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/topic_name.h"
 
@@ -35,6 +36,13 @@ Duration room_wait_max(const settings::TierSettings& tier, const log::LogConfig&
 
 bool has_no_records(const log::PartitionLog& log) {
     return log.log_start_offset() == log.log_end_offset();
+}
+
+SharedBytes batch_without_records(std::int64_t first, std::int64_t last, std::int32_t epoch) {
+    kafka::RecordBatchBuilder empty({.base_offset = kafka::Offset(first),
+                                     .last_offset = kafka::Offset(last),
+                                     .partition_leader_epoch = kafka::LeaderEpoch(epoch)});
+    return SharedBytes(empty.build());
 }
 
 }  // namespace
@@ -87,6 +95,7 @@ Job<> PartitionCopy::attempt() {
     const jobs::Turns::Turn turn = CO_TRY(co_await x_turns.all.take());
     CO_TRY(co_await copy_records());
     CO_TRY(co_await reach_end());
+    CO_TRY(co_await repeat_cut_over());
     CO_TRY(co_await end_transactions());
     if (CO_TRY(led())->id().topic == kafka::kGroupTopic) {
         CO_TRY(co_await dismiss_members());
@@ -197,13 +206,25 @@ Job<> PartitionCopy::reach_end() {
 Job<> PartitionCopy::fill(std::int64_t from, std::int64_t to) {
     from = std::max(from, CO_TRY(led())->log().log_end_offset());
     for (; from < to; from += INT32_MAX) {
-        kafka::RecordBatchBuilder empty(
-            {.base_offset = kafka::Offset(from),
-             .last_offset = kafka::Offset(std::min(to, from + INT32_MAX) - 1),
-             .partition_leader_epoch = kafka::LeaderEpoch(CO_TRY(led())->log().epochs().latest())});
-        CO_TRY(co_await append(SharedBytes(empty.build())));
+        const std::int32_t epoch = CO_TRY(led())->log().epochs().latest();
+        CO_TRY(co_await append(
+            batch_without_records(from, std::min(to, from + INT32_MAX) - 1, epoch)));
     }
     co_return {};
+}
+
+// Without a batch in an epoch of its cut-over, a promoted log would keep the producers of its source.
+// It gets the last of those epochs, because the lost cluster may have used the others.
+Job<> PartitionCopy::repeat_cut_over() {
+    const log::PartitionLog& log = CO_TRY(co_await wait_until_open())->log();
+    const std::int32_t cut_over = log::cut_over_of(x_plan.image->leader_epoch);
+    const std::int32_t epoch = (cut_over * log::kCutOverStep) + controller::kEpochStep - 1;
+    const std::int64_t end = log.log_end_offset();
+    if (x_plan.stays_mirror || x_plan.is_renamed() || cut_over <= log.producers().cut_over() ||
+        log.producers().producers().empty() || epoch < log.epochs().latest()) {
+        co_return {};
+    }
+    co_return co_await append(batch_without_records(end, end, epoch));
 }
 
 Job<> PartitionCopy::append_endings(std::vector<Bytes> batches) {

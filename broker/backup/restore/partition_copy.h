@@ -55,6 +55,7 @@ class PartitionCopy {
     Job<> append(SharedBytes batches);
     Job<> fill(std::int64_t from, std::int64_t to);
     Job<> reach_end();
+    Job<> repeat_cut_over();
     Job<std::set<std::string>> left_out_topics() const;
     Job<> dismiss_members();
     Job<> end_transactions();

@@ -4,6 +4,7 @@
 
 #include "broker/backup/format/image_reader.h"
 #include "broker/backup/take/piece_writer.h"
+#include "broker/link/partition/mirror_record.h"
 
 namespace millrace::broker::backup {
 namespace {
@@ -46,6 +47,13 @@ bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, Upl
     result.common_end = std::min(
         {end.epoch < 0 ? INT64_MAX : end.end_offset, log.high_watermark(), order.from - 1});
     return true;
+}
+
+// A link may have cut the log, and copied other records with the same offsets and epoch. Its leader's
+// epoch is then far above theirs, and has risen. So an end that cannot be compared is reported as a
+// gap, after which the controller keeps nothing that another leader has read.
+bool may_be_refilled(const UploadOrder& order) {
+    return order.has_last_epoch && order.leader_epoch - mirror::kEpochLead / 2 >= order.last_epoch;
 }
 
 class RangeUpload {
@@ -149,7 +157,9 @@ Job<Chunk> RangeUpload::read_next() {
 // Returns only the errors of the store.
 Job<> RangeUpload::upload_chunks() {
     using enum PieceWriter::Place;
-    while (x_result.reached < x_order.to) {
+    for (bool compares =
+             may_be_refilled(x_order) && x_order.has_last_crc && x_result.reached == x_order.from;
+         compares || x_result.reached < x_order.to; compares = false) {
         const auto chunk = co_await read_next();
         if (!chunk || chunk->is_diverged) {
             x_result.problem = chunk ? "" : chunk.error().message;
@@ -166,7 +176,7 @@ Job<> RangeUpload::upload_chunks() {
                 CO_TRY(co_await x_writer.add(x_order.topic_id, x_result.reached, *chunk, place)));
         }
         x_result.reached = chunk->end_offset;
-        x_result.has_gaps |= chunk->has_gaps;
+        x_result.has_gaps |= chunk->has_gaps || (compares && chunk->is_uncompared);
         if (x_context.loop().now() >= x_deadline) {
             break;
         }
@@ -212,6 +222,11 @@ Job<UploadResult> RangeUpload::run() {
     if (const auto after = led(); after && stored) {
         log::PartitionLog& log = (*after)->log();
         limit_cleaner(log, before);
+        // The log no longer has the tiered segments with which the image ends.
+        x_result.has_gaps |=
+            may_be_refilled(x_order) && !x_order.has_last_crc &&
+            x_result.tier.end_offset < x_order.from &&
+            (x_result.has_tier || !(log.config().is_tiered() || log.has_remote_part()));
         x_result.horizon = horizon_of(log);
         x_result.read_by = {x_order.leader_epoch, compaction_count(log, x_context.loop().random())};
     } else if (after) {
