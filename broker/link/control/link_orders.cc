@@ -171,7 +171,11 @@ Result<OrderPlan> plan_deletion(const LinkContext& link, const std::vector<Mirro
             mirrors.push_back(topic.name);
         }
         plan.concerned.push_back(topic.name);
-        plan.writes.push_back({topic.name, topic.record->revision, std::nullopt});
+        mirror::MirrorRecord kept = *topic.record;
+        kept.link = mirror::kDeletedLink;
+        std::erase_if(kept.stops, [](const auto& one) { return !one.second.lacks_tombstones(); });
+        plan.writes.push_back(
+            {topic.name, kept.revision, kept.stops.empty() ? NextRecord() : kept});
     }
     if (!mirrors.empty()) {
         return refuse_order(fmt::format(

@@ -237,7 +237,8 @@ class BrokerLinks final : public LinkService {
             out.clients.add(fmt::format("the link {} exists", name));
         }
         for (const auto& [topic, record] : x_mirrors.records()) {
-            if (!x_store.value().contains(record->link) && stored_record(topic) != nullptr) {
+            if (!x_store.value().contains(record->link) && record->link != mirror::kDeletedLink &&
+                stored_record(topic) != nullptr) {
                 out.clients.add(
                     fmt::format("the topic {} belongs to the link {}, which is gone; "
                                 "create that link again, or delete the topic",

@@ -12,8 +12,9 @@
 namespace millrace::broker::link {
 namespace {
 
-constexpr std::size_t kComparedAtOnce = 64;  // partitions
-constexpr std::int32_t kBatchWaitMs = 5000;  // a batch may have to come from a bucket
+constexpr std::size_t kComparedAtOnce = 64;     // partitions
+constexpr std::int64_t kSamplesPerOrder = 128;  // batches, beside one of each partition
+constexpr std::int32_t kBatchWaitMs = 5000;     // a batch may have to come from a bucket
 
 // The leader of a partition, at the source or in this cluster.
 struct ComparedLeader {
@@ -75,13 +76,13 @@ bool is_past_retention(const api::Services& services, const std::string& topic, 
 }
 
 Job<Comparison> compare_partition(const LinkContext& link, const Attachment& topic,
-                                  std::int32_t index) {
+                                  std::int32_t index, std::int64_t samples) {
     const ComparedLeader here{link, {topic.name, kafka::PartitionId(index)}};
     const ComparedLeader there{link, here.id, true};
     const ComparedLog own = CO_TRY(co_await here.open());
     const ComparedLog source = CO_TRY(with_context("the source", co_await there.open()));
     Comparison found =
-        CO_TRY(co_await compare_logs(own, source, optional_value(topic.cut_overs, index)));
+        CO_TRY(co_await compare_logs(own, source, optional_value(topic.cut_overs, index), samples));
     const std::int64_t start = std::min(source.start, found.common_end);
     if (link.settings.follows_log_start && start > own.start) {
         const FoundBatch last = CO_TRY(co_await own.batch_at(start - 1));
@@ -93,9 +94,10 @@ Job<Comparison> compare_partition(const LinkContext& link, const Attachment& top
 }
 
 // A topic that fails holds no other up.
-Job<> note_comparison(const LinkContext& link, Attachment& topic, std::int32_t index) {
+Job<> note_comparison(const LinkContext& link, Attachment& topic, std::int32_t index,
+                      std::int64_t samples) {
     if (topic.failure.empty()) {
-        const Result<Comparison> found = co_await compare_partition(link, topic, index);
+        const Result<Comparison> found = co_await compare_partition(link, topic, index, samples);
         topic.partitions[index] = found.value_or(Comparison());
         if (!found) {
             topic.failure =
@@ -138,7 +140,8 @@ Job<> compare_topics(const LinkContext& link, std::vector<Attachment>& topics) {
         }
     }
     co_return co_await jobs::in_parallel(places.size(), kComparedAtOnce, [&](std::size_t i) {
-        return note_comparison(link, *places[i].first, places[i].second);
+        return note_comparison(link, *places[i].first, places[i].second,
+                               1 + kSamplesPerOrder / std::ssize(places));
     });
 }
 

@@ -88,7 +88,7 @@ Job<> MirrorWriter::replace(Change change) {
                                         .on_lost_write = [&] { is_answer_lost = true; }};
     const Status written =
         co_await x_znodes.change(controller::paths::config(entity), edit, options);
-    if (written && change.next) {
+    if (written && change.next && change.next->link != mirror::kDeletedLink) {
         emit_changes(x_services.events, change.topic, before, *change.next);
     } else if (!written && written.error().code != Errc::conflict) {
         log_limited(LogLevel::warning, "link", x_services.loop.now(),

@@ -10,39 +10,50 @@ namespace {
 // After so many batches in a row that cannot be compared, the logs count as different.
 constexpr int kUncomparedMax = 64;
 
-// The first batch from `at` on that can be compared, if it is the same in both logs.
-jobs::Job<FoundBatch> next_common_batch(const ComparedLog& own, const ComparedLog& source,
-                                        const std::optional<mirror::CutOver>& cut_over,
-                                        std::int64_t at) {
-    for (int passed = 0; passed < kUncomparedMax && at < own.end; ++passed) {
+struct LogSearch {
+    ComparedLog own;
+    ComparedLog source;
+    std::optional<mirror::CutOver> cut_over;
+    bool trusts_removed = false;  // what the source has removed before the cut-over is common
+
+    struct Verdict {
+        FoundBatch batch = std::nullopt;
+        bool is_common = false;
+    };
+    // The first batch from `at` on that can be compared, among the next `count`.
+    jobs::Job<Verdict> judge(std::int64_t at, int count);
+    jobs::Job<> raise_common_end(Comparison& found);
+};
+
+jobs::Job<LogSearch::Verdict> LogSearch::judge(std::int64_t at, int count) {
+    for (; count > 0 && at < own.end; --count) {
         const FoundBatch ours = CO_TRY(co_await own.batch_at(at));
         if (!ours || ours->next_offset() > source.end) {
             break;
         }
         FoundBatch theirs;
         if (ours->last_offset() >= source.start) {
-            theirs = CO_TRY(co_await source.batch_at(ours->last_offset()));
+            theirs = CO_TRY(co_await source.batch_at(std::max(ours->base_offset, source.start)));
         }
+        const bool was_copied = cut_over && ours->next_offset() <= cut_over->offset &&
+                                ours->leader_epoch <= cut_over->epoch;
         const bool overlaps = theirs && theirs->base_offset <= ours->last_offset();
         if (overlaps && mirror::difference(*ours, *theirs)) {
-            break;
+            if (was_copied) {
+                cut_over.reset();  // one side has gone back since
+            }
+            co_return Verdict{ours, false};
         }
-        if ((overlaps && theirs->crc == ours->crc) ||
-            (cut_over && ours->next_offset() <= cut_over->offset &&
-             ours->leader_epoch <= cut_over->epoch)) {
-            co_return ours;
+        if (overlaps ? was_copied || theirs->crc == ours->crc : was_copied && trusts_removed) {
+            co_return Verdict{ours, true};
         }
         at = std::max(ours->next_offset(), theirs ? theirs->base_offset : source.start);
     }
-    co_return FoundBatch();
+    co_return Verdict();
 }
 
-}  // namespace
-
 // Most tails are short, so the search begins at the end and takes growing steps.
-jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
-                                   std::optional<mirror::CutOver> cut_over) {
-    Comparison found{.common_end = own.start, .own_end = own.end};
+jobs::Job<> LogSearch::raise_common_end(Comparison& found) {
     std::int64_t& low = found.common_end;
     std::int64_t high = std::min(own.end, source.end);
     for (std::int64_t step = 1; low < high;) {
@@ -51,19 +62,44 @@ jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
             at = std::max(high - step, low + (high - low) / 2);
             step = std::min(step, INT64_MAX / 16) * 16;
         }
-        const FoundBatch common = CO_TRY(co_await next_common_batch(own, source, cut_over, at));
-        if (common) {
-            low = std::min(common->next_offset(), own.end);
-            found.common_time = common->max_timestamp;
+        const Verdict next = CO_TRY(co_await judge(at, kUncomparedMax));
+        if (next.batch && next.is_common) {
+            low = std::min(next.batch->next_offset(), own.end);
+            found.common_time = next.batch->max_timestamp;
         } else {
             high = at;
         }
     }
-    found.tail = own.end - low;
+    co_return {};
+}
+
+}  // namespace
+
+jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
+                                   std::optional<mirror::CutOver> cut_over, std::int64_t samples) {
+    LogSearch search{own, source,
+                     cut_over && cut_over->offset <= source.end ? cut_over : std::nullopt};
+    std::int64_t at = std::max(own.start, source.start);
+    const std::int64_t end = std::min(own.end, source.end);
+    for (; samples > 0 && at < end && !search.cut_over; --samples) {
+        const LogSearch::Verdict next = CO_TRY(co_await search.judge(at, 1));
+        if (next.batch && !next.is_common) {
+            search.source.end = next.batch->base_offset;
+            break;
+        }
+        at = std::max(at + (end - at) / samples, next.batch ? next.batch->next_offset() : at + 1);
+    }
+    Comparison found{.common_end = own.start, .own_end = own.end};
+    CO_TRY(co_await search.raise_common_end(found));
+    if (search.cut_over && found.common_end < search.cut_over->offset) {
+        search.trusts_removed = true;
+        CO_TRY(co_await search.raise_common_end(found));
+    }
+    found.tail = own.end - found.common_end;
     // A log that has nothing in common begins anew, so that it gets all of the source's records.
     if (!found.common_time && own.start != source.start &&
-        own.start > std::min(cut_over ? cut_over->offset : 0, source.end)) {
-        low = 0;
+        own.start > (search.cut_over ? search.cut_over->offset : 0)) {
+        found.common_end = 0;
     }
     co_return found;
 }

@@ -1,5 +1,5 @@
 // Finds where two logs of a partition part, from a few of their batches. A batch that has the same
-// offsets, leader epoch and checksum in both stands for all that precedes it.
+// offsets, leader epoch and checksum in both stands for all that precedes it, unless a sample differs.
 #pragma once
 
 #include <functional>
@@ -29,8 +29,10 @@ struct Comparison {
 };
 
 // A batch that the source has deleted or compacted counts as common only if it lies before the
-// cut-over of an earlier link between the two. Errors: those of batch_at.
+// cut-over of an earlier link between the two, and no other batch there differs. Without a cut-over,
+// the same producer may have filled both logs, so evenly spread samples are compared first.
+// Errors: those of batch_at.
 jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
-                                   std::optional<mirror::CutOver> cut_over);
+                                   std::optional<mirror::CutOver> cut_over, std::int64_t samples);
 
 }  // namespace millrace::broker::link

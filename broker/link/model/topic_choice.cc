@@ -51,6 +51,9 @@ Attachment attachment_of(const std::string& name, const mirror::SourceMetadata::
         topic.complete_at = age < 0 ? -1 : here.now_millis - age;
     } else if (topic.before != nullptr && topic.before->source_topic_id == theirs.id) {
         topic.cut_overs = topic.before->cut_overs;
+        std::erase_if(topic.cut_overs, [&](const auto& cut) {
+            return value_or(topic.before->stops, cut.first, {}).is_divergence();
+        });
         topic.complete_at = topic.before->behind_since;
     }
     return topic;
@@ -107,7 +110,8 @@ TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
         // Another link between the two clusters may bring the schemas already.
         const bool is_shared = origin.topic != nullptr
                                    ? !has_ended(origin.topic->state)
-                                   : record != nullptr && record->source_topic_id == topic.id;
+                                   : record != nullptr && record->link != mirror::kDeletedLink &&
+                                         record->source_topic_id == topic.id;
         const bool is_settled = (record != nullptr && record->link == link) ||
                                 here.detached.contains(name) ||
                                 (is_shared && settings.implies_topic(name));

@@ -309,9 +309,9 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
             kEpochLead;
         record.epoch_floor = facts.has_old_broker ? least : log::next_cut_over_epoch(least);
     }
-    // A later attachment has to know of lost tombstones.
+    // A later attachment has to know of a divergence, and of lost tombstones.
     std::erase_if(record.stops,
-                  [](const auto& stop) { return stop.second.cause != StopCause::tombstones_lost; });
+                  [](const auto& stop) { return stop.second.cause == StopCause::own_records; });
     record.unconfirmed_cuts.clear();
     record.past_cuts.clear();
     for (const PartitionFacts& partition : facts.partitions) {
@@ -353,28 +353,33 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
                       bool sets_aside) {
     fresh.phase = Phase::rewinding;
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
-    if (topic.before != nullptr && topic.before->phase == Phase::promoted && !topic.is_reversal &&
+    if (topic.before != nullptr && !topic.is_reversal &&
         topic.before->source_topic_id == topic.source_id) {
         fresh.stops = topic.before->stops;
+        std::erase_if(fresh.stops, [](const auto& one) { return !one.second.lacks_tombstones(); });
     }
+    const bool is_mirror = topic.before != nullptr && topic.before->fetches();
     // The time of the last append here may be that of a tail, which says nothing about the source.
-    std::int64_t common_time = facts.now_millis;
+    std::int64_t complete_at = topic.complete_at >= 0 ? topic.complete_at : facts.now_millis;
     for (const PartitionFacts& partition : facts.partitions) {
         const Comparison found = value_or(topic.partitions, partition.index, {});
-        common_time = std::min(common_time, found.common_time.value_or(common_time));
-        // Behind its cut-over the source has higher epochs, by which every replica finds the cut.
         const mirror::CutOver* cut = find_value(topic.cut_overs, partition.index);
-        const bool is_at_cut =
-            topic.is_reversal && cut != nullptr && cut->offset == found.common_end;
-        if (!is_at_cut) {
+        if (topic.complete_at < 0 ||
+            found.common_end < (cut != nullptr ? cut->offset : found.own_end)) {
+            complete_at = std::min(complete_at, found.common_time.value_or(complete_at));
+        }
+        // Behind its cut-over the source has higher epochs, by which every replica finds the cut.
+        const bool is_at_cut = cut != nullptr && cut->offset == found.common_end;
+        if (!is_at_cut || !topic.is_reversal) {
             fresh.unconfirmed_cuts.insert(partition.index);
         }
+        // A mirror without a tail may have copied more since the comparison.
+        const bool cuts = sets_aside && (!is_mirror || found.common_end < found.own_end);
         fresh.rewinds[partition.index] =
-            sets_aside ? mirror::Rewind{found.common_end, is_at_cut ? cut->epoch : -1}
-                       : mirror::Rewind{INT64_MAX - 1};
+            cuts ? mirror::Rewind{found.common_end, is_at_cut ? cut->epoch : -1}
+                 : mirror::Rewind{INT64_MAX - 1};
     }
-    fresh.behind_since =
-        topic.complete_at >= 0 ? topic.complete_at : std::max<std::int64_t>(common_time, 0);
+    fresh.behind_since = std::max<std::int64_t>(complete_at, 0);
     return fresh;
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "broker/log/format/compaction_watch.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
 
@@ -117,11 +116,19 @@ void LogRewind::advance() {
         x_new_end = std::min({x_order.offset, log.log_end_offset(),
                               epoch.end_offset < 0 ? INT64_MAX : epoch.end_offset});
         x_saved_end = x_common_end = x_new_end;
+        // What was copied before a cut-over was not compacted for the sake of the tail behind it.
+        const bool is_at_cut_over = x_order.epoch >= 0 && x_order.offset == x_new_end;
+        x_dense_end = is_at_cut_over ? log.cleaned_to().value_or(0) : 0;
+    }
+    if (log.config().cleanup_compact && !x_has_gap && x_new_end > log.log_start_offset() &&
+        std::max(x_new_end, x_dense_end) < log.log_end_offset()) {
+        look_for_gap(log);
+        return;
     }
     // Compaction may have removed values because of records or commit markers behind the cut. The
     // transactions of those markers are known only after the cut.
     const bool lacks_values = x_new_end < log.log_end_offset()
-                                  ? log.cleaned_to().value_or(0) > x_new_end
+                                  ? x_has_gap || log.cleaned_to().value_or(0) > x_new_end
                                   : log.first_reopened_offset().has_value();
     if (x_new_end > log.log_start_offset() && lacks_values) {
         x_saved_end = x_new_end = log.log_start_offset();
@@ -129,11 +136,13 @@ void LogRewind::advance() {
     }
     if (x_new_end > log.log_start_offset() ? may_be_uploaded(log, x_new_end)
                                            : log.log_start_offset() < log.local_start_offset()) {
-        finish(
-            fail(Errc::unsupported,
-                 fmt::format("offset {} may be only in the bucket; set remote.storage.enable="
-                             "false on the topic, and the change goes on when its records are back",
-                             x_new_end)));
+        finish(fail(
+            Errc::unsupported,
+            fmt::format(
+                "offset {} may be only in the bucket; run `kafka-configs.sh --alter --topic {} "
+                "--add-config remote.storage.enable=false` on this cluster, and the change goes "
+                "on when the records are back; tiering can then be switched on again",
+                x_new_end, x_id.topic)));
         return;
     }
     x_saved_end = std::max(x_saved_end, log.local_start_offset());
@@ -142,6 +151,38 @@ void LogRewind::advance() {
     } else {
         cut(log);
     }
+}
+
+// Records may have been compacted before they came here, by the source, another replica or the cluster
+// of a backup. How far that cleaner had come is not known.
+void LogRewind::look_for_gap(log::PartitionLog& log) {
+    x_dense_end = std::max(x_dense_end, log.local_start_offset());
+    const auto next = std::make_shared<std::int64_t>(x_dense_end);
+    const auto walk = [next](log::LogView& view) -> Status {
+        const log::ReadResult read = TRY(view.read({.offset = *next,
+                                                    .upper_bound = view.segments().end_offset(),
+                                                    .max_bytes = kSavedFileBytes,
+                                                    .whole_batch_min = true}));
+        log::BatchCursor cursor(read.file, read.position, read.position + read.size);
+        while (const auto header = TRY(cursor.next())) {
+            if (header->base_offset > *next || header->record_count <= header->last_offset_delta) {
+                break;
+            }
+            *next = header->next_offset();
+        }
+        return {};
+    };
+    log.look_up({.first_offset = *next, .last_offset = *next, .is_large = true}, walk,
+                x_life.guard([this, next](const Status& read) {
+                    x_has_gap = read && *next == x_dense_end;
+                    x_dense_end = *next;
+                    go_on(read);
+                }));
+}
+
+void LogRewind::go_on(const Status& step) {
+    x_is_running = false;
+    step ? advance() : finish(step);
 }
 
 void LogRewind::save_piece(log::PartitionLog& log) {
@@ -161,19 +202,12 @@ void LogRewind::save_piece(log::PartitionLog& log) {
         {.first_offset = x_saved_end, .last_offset = x_saved_end, .is_large = true},
         [piece](log::LogView& view) { return piece->copy(view); },
         x_life.guard([this, piece](const Status& read) {
-            if (!read || !piece->written) {
-                finish(read ? piece->written : read);
-                return;
-            }
-            x_saved_end = piece->offset;
-            x_is_running = false;
-            advance();
+            x_saved_end = read && piece->written ? piece->offset : x_saved_end;
+            go_on(read ? piece->written : read);
         }));
 }
 
 void LogRewind::cut(log::PartitionLog& log) {
-    // A backup finds the new records by their checksums, so it has to read them before the cleaner.
-    log.compactions().limit.end_offset = std::min(log.compactions().limit.end_offset, x_new_end);
     log.truncate_to(x_new_end, x_life.guard([this, end = log.log_end_offset()](const Status& done) {
         if (done && x_new_end < end) {
             x_replicas.surroundings().events.emit(
@@ -182,13 +216,8 @@ void LogRewind::cut(log::PartitionLog& log) {
                              x_directory),
                  "it differs from the source, and it was attached or resumed with --set-aside-tail"});
         }
-        if (replica::Partition* partition = led();
-            done && partition != nullptr && partition->log().first_reopened_offset()) {
-            x_is_running = false;
-            advance();
-        } else {
-            finish(done);
-        }
+        const bool is_reopened = led() != nullptr && led()->log().first_reopened_offset();
+        is_reopened ? go_on(done) : finish(done);
     }));
 }
 

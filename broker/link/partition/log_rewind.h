@@ -28,8 +28,10 @@ class LogRewind {
     struct Piece;
 
     replica::Partition* led() const;
+    void look_for_gap(log::PartitionLog& log);
     void save_piece(log::PartitionLog& log);
     void cut(log::PartitionLog& log);
+    void go_on(const Status& step);
     void finish(const Status& status);
 
     runtime::Loop& x_loop;
@@ -39,6 +41,8 @@ class LogRewind {
     std::int64_t x_common_end = -1;  // -1 before the first step
     std::int64_t x_new_end = -1;
     std::int64_t x_saved_end = 0;
+    std::int64_t x_dense_end = 0;  // how far the search for a gap has come
+    bool x_has_gap = false;
     std::string x_directory;  // empty until something is saved
     bool x_is_running = false;
     bool x_is_done = false;

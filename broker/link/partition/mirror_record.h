@@ -18,6 +18,9 @@ namespace millrace::broker::mirror {
 // How far the local leader epoch stays above the source's, and how far a cut-over raises it.
 inline constexpr std::int32_t kEpochLead = 10'000;
 
+// No link can have this name. A record that knows of lost tombstones outlives its link under it.
+inline constexpr std::string_view kDeletedLink = "(deleted)";
+
 enum class Phase : std::uint8_t { mirroring, rewinding, draining, stopping, sealing, promoted };
 
 enum class StopCause : std::int8_t {
@@ -43,6 +46,8 @@ struct Stop {
     std::int64_t end = -1;
 
     bool is_stored() const { return cause != StopCause::none && cause <= StopCause::own_records; }
+    bool is_divergence() const { return is_stored() && cause <= StopCause::epoch_went_back; }
+    bool lacks_tombstones() const { return cause == StopCause::tombstones_lost; }
     bool operator==(const Stop&) const = default;
 };
 

@@ -13,7 +13,7 @@ from harness.kafka_tls import add_listeners
 from harness.sasl_cluster import client_file, jaas, mechanism_line
 from harness.servers.rig import run_parts
 from harness.servers.sites import COMPACTED, EARLIEST, TOPIC, kraft_site
-from harness.servers.tiered_site import SWITCHED_OFF, TIERED
+from harness.servers.tiered_site import TIERED
 
 PLACE, SCHEMAS = "t-0", "_schemas-0"
 ALL, READ, DESCRIBE, DESCRIBE_CONFIGS = 2, 3, 8, 10
@@ -137,6 +137,96 @@ def restored_copy(rig):
     link = rig.new_link(source=source, target=restored(rig))
     link.wait(lambda: link.describe()["state"] == "stopped" or link.describe()["lag_records"] == 0, "the copy has gone on")
     rig.checks.check("a restored copy knows its age", "delete.retention.ms" in link.partition(PLACE)["problem"], link.describe())
+
+
+def restored_promotion(rig):
+    link = copying(rig, target=backed_up(rig))
+    ours, theirs = link.target.producer(), link.source.producer()
+    ours.id = theirs.id  # as for a producer that is older than the link
+    theirs.send(PLACE, ["theirs"])
+    link.run("promote")
+    lose(rig, link, link.target)
+    site = restored(rig)
+    site.kill()
+    ours.router = site.start().router
+    ours.send(PLACE, ["ours"])
+    rig.checks.equal("a restore forgets the copied producers", [key for _, key, _ in site.records(PLACE)], ["a", "b", "theirs", "ours"])
+
+
+def compact_away(link, offset):
+    link.wait(lambda: link.source.write(PLACE, "filler") and all(at != offset for at, _, _ in link.source.records(PLACE)),
+              f"the source has removed offset {offset}")
+
+
+def refilled_logs(rig):
+    link = rig.new_link(source=rig.new_site().start(), target=backed_up(rig))
+    source, target = link.source, link.target
+    for topic, settings in ("t", COMPACTED), ("as-long", None):
+        source.write(source.create(topic, settings=settings), "theirs", "theirs")
+        target.send(target.create(topic), [("a", "ours"), ("b", "ours")])
+    source.send(PLACE, [("other", "theirs")])
+    link.wait(lambda: source.send(PLACE, [(str(source.offset(PLACE)), "")]) and source.records(PLACE)[0][0] == 1, "the batch is compacted")
+    link.wait(lambda: backup(rig, target, "status", "--wait").returncode == 0, "the backup has the old records")
+    target.kill()
+    target.brokers[0].settings.append("millrace.backup.interval.ms=600000")
+    target.start()
+    link.create(".*", "--reverse", "--set-aside-tail")
+    link.await_copy(PLACE, "as-long-0")
+    target.kill()
+    target.brokers[0].settings.pop()
+    lose(rig, link, target.start())
+    source_records = {place: source.records(place) for place in (PLACE, "as-long-0")}
+    source.kill()
+    site = restored(rig)
+    for place, records in source_records.items():
+        rig.checks.equal(f"the backup of {place} has nothing that was set aside", site.records(place), records)
+
+
+def inherited_compaction(rig):
+    link = rig.new_link(source=backed_up(rig), target=rig.new_site(settings=["log.cleaner.enable=false"]).start())
+    source = link.source
+    source.write(source.create("t", settings=COMPACTED), "old")
+    source.send(PLACE, [("other", "stays")])
+    lose(rig, link, source)
+    earlier = restored(rig)
+    source.start()
+    compact_away(link, 0)
+    link.create("t")
+    link.run("status", "--wait")
+    link.source = earlier
+    update(link, "t")
+    link.follow(PLACE, "--set-aside-tail")
+    link.await_copy(PLACE)
+    rig.checks.equal("a value that only the tail had replaced is back", link.target.values(PLACE), ["old", "stays"])
+
+
+def diverged_trial(rig):
+    link = copying(rig, source=backed_up(rig))
+    lose(rig, link, link.source)
+    earlier = restored(rig)
+    link.source.start().write(PLACE, "lost")
+    link.await_copy(PLACE)
+    link.source = earlier
+    update(link, ".*", "--keep-log-start")
+    link.await_stop(PLACE)
+    link.run("failover")
+    earlier.trim(PLACE, earlier.write(PLACE, "other") + 1)
+    rig.checks.check("a cut-over does not end a divergence", "from offset 0" in link.run("attach", "--topics", "t", status=1), link.printed)
+
+
+def deleted_link(rig):
+    link = copying(rig, settings=COMPACTED | {"delete.retention.ms": "1000"})
+    link.target.kill()
+    compact_away(link, link.source.send(PLACE, [("a", None)])["base_offset"])
+    link.target.start()
+    link.await_stop(PLACE)
+    link.run("failover")
+    link.run("delete")
+    for site in link.source, link.target:
+        site.configure("t", {"delete.retention.ms": "86400000"})
+    link.create(".*", "--reverse")
+    link.wait(lambda: link.describe()["state"] == "stopped" or link.describe()["lag_records"] == 0, "the copy has gone on")
+    rig.checks.check("a new link knows of the lost tombstones", "Tombstones" in link.partition(PLACE)["problem"], link.describe())
 
 
 def lost_records(rig):
@@ -319,8 +409,8 @@ def tiered_tail(rig):
     target.fill(PLACE, 3)
     target.await_remote(PLACE)
     link.create("t", "--reverse", "--set-aside-tail")
-    link.await_status("remote.storage.enable=false")
-    target.configure("t", SWITCHED_OFF)
+    tool, *words = re.search("`(kafka-configs.sh .*?)`", link.await_status("remote.storage.enable=false"))[1].split()
+    subprocess.run([rig.binaries / tool, "--bootstrap-server", target.addresses, *words], capture_output=True, timeout=120, check=True)
     link.await_copy(PLACE)
     rig.checks.check("records in the bucket are set aside too", b"only in the bucket" in set_aside(target))
 
@@ -342,7 +432,8 @@ def second_attempt(rig):
 
 
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
-         narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail]
+         narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
+         restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link]
 
 
 def main(binaries, kind, *chosen):

@@ -30,7 +30,7 @@ struct TwoLogs {
                         const std::optional<mirror::CutOver>& cut_over = std::nullopt) {
         std::string text;
         jobs::Jobs running;
-        running.start(compare_logs(log_of(own), log_of(source), cut_over),
+        running.start(compare_logs(log_of(own), log_of(source), cut_over, samples),
                       [&](const Result<Comparison>& found) {
                           text = found ? std::to_string(found->common_end) + " " +
                                              std::to_string(found->tail)
@@ -39,6 +39,7 @@ struct TwoLogs {
         return text;
     }
 
+    int samples = 0;
     int reads = 0;
 };
 
@@ -59,6 +60,23 @@ TEST_CASE_METHOD(TwoLogs, "What the source has removed is common only before a k
     REQUIRE(compare("abcx", "a...e", mirror::CutOver{3, 3}) == "3 1");
     REQUIRE(compare("abcx", "a...e", mirror::CutOver{3, 2}) == "1 3");
     REQUIRE(compare("abyx", "abcde", mirror::CutOver{3, 3}) == "2 2");
+}
+
+TEST_CASE_METHOD(TwoLogs, "A cut-over proves nothing once the source has gone back behind it") {
+    const mirror::CutOver cut_over{4, 3};
+    REQUIRE(compare("abcd", "ab.yz", cut_over) == "2 2");
+    REQUIRE(compare("abcd", "abx.z", cut_over) == "2 2");
+    REQUIRE(compare("abcd", "___yz", cut_over) == "0 4");
+    REQUIRE(compare("abcd", "___", cut_over) == "0 4");
+}
+
+TEST_CASE_METHOD(TwoLogs, "An equal batch does not hide a sample that differs") {
+    samples = 8;
+    REQUIRE(compare("abxde", "abcdef") == "2 3");
+    REQUIRE(compare("a.c.e", ".b..ef") == "5 0");
+    const std::string same(500, 'a');
+    REQUIRE(compare(same + std::string(200, 'x') + same, same + std::string(200, 'y') + same) ==
+            "500 700");
 }
 
 TEST_CASE_METHOD(TwoLogs, "An unrelated log does not hide the source's first records") {

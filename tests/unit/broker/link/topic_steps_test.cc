@@ -128,6 +128,32 @@ TEST_CASE("Lost tombstones stop a topic that is detached and attached again") {
     REQUIRE(attached(topic.record, topic.facts(), found, true).stops.empty());
 }
 
+TEST_CASE("An attachment for the stop of one partition keeps the lost tombstones of another") {
+    Reported topic;
+    topic.record.stops = {{0, {StopCause::records_differ, 7}},
+                          {1, {StopCause::tombstones_lost, 20}}};
+    const Attachment found{.before = std::make_shared<const MirrorRecord>(topic.record)};
+    const MirrorRecord next = attached({}, topic.facts(), found, true);
+    REQUIRE((next.stops.size() == 1 && next.stops.contains(1)));
+}
+
+TEST_CASE("An attachment does not cut what a running mirror has copied since the comparison") {
+    const Reported topic;
+    const Attachment found{.before = std::make_shared<const MirrorRecord>(),
+                           .partitions = {{0, {30, 30}}, {1, {7, 30}}}};
+    REQUIRE(attached({}, topic.facts(), found, true).rewinds ==
+            std::map<std::int32_t, mirror::Rewind>{{0, {INT64_MAX - 1}}, {1, {7}}});
+}
+
+TEST_CASE("A log that is cut below its cut-over is as old as its last common batch") {
+    const Reported topic;
+    Attachment found{
+        .cut_overs = {{0, {20, 4}}}, .complete_at = 900, .partitions = {{0, {20, 30, 10, 100}}}};
+    REQUIRE(attached({}, topic.facts(), found, true).behind_since == 900);
+    found.partitions[0].common_end = 15;
+    REQUIRE(attached({}, topic.facts(), found, true).behind_since == 100);
+}
+
 TEST_CASE("A partition without a leader, and groups without a coordinator, follow later") {
     using Limits = std::map<std::int32_t, std::int64_t>;
     const Reported topic;
