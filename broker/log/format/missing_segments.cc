@@ -57,6 +57,7 @@ class CensusTaker {
         if (x_census.has_list_file) {
             if (auto list = decode_segment_list(TRY(read(kSegmentListFile)))) {
                 x_census.list = x_list = *std::move(list);
+                x_facts.is_compacted |= x_list.cleaned_to > 0;
             }
         }
         // An empty list is stored before a log starts anew.

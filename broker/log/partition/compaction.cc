@@ -400,8 +400,9 @@ Status Compaction::begin_copying(LogParts& log) {
 
 Status Compaction::begin_group(LogParts& log) {
     if (x_next_group == x_groups.size()) {
+        const bool is_first = !log.segments().cleaned_to();  // a start has to learn of it
         log.segments().set_cleaned_to(x_keys_end);
-        TRY(save_segment_list(log));
+        TRY(is_first ? list_segment(log, log.segments().begin()->first) : save_segment_list(log));
         x_report.key_memory_use = x_keys->use();
         x_report.took = x_loop.now() - x_started;
         end(x_report);
