@@ -52,6 +52,7 @@ class Registry {
                                             .topic = link::kTable,
                                             .advertised = {name, kRegistryPort},
                                             .parses_on_threads = false};
+            x_site.replica_checks().expect_compaction("__" + options.writer_name());
             workload.replicas.push_back(name);
             x_site.start_client(name, [options](const runtime::Runtime& runtime, auto ended) {
                 return std::make_unique<ReplicaProgram>(runtime, options, std::move(ended));
