@@ -98,7 +98,7 @@ jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
     found.tail = own.end - found.common_end;
     // A log that has nothing in common begins anew, so that it gets all of the source's records.
     if (!found.common_time && own.start != source.start &&
-        own.start > (search.cut_over ? search.cut_over->offset : 0)) {
+        own.start > std::min(source.start, search.cut_over ? search.cut_over->offset : 0)) {
         found.common_end = 0;
     }
     co_return found;

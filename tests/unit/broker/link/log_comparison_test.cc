@@ -82,7 +82,9 @@ TEST_CASE_METHOD(TwoLogs, "An equal batch does not hide a sample that differs") 
 TEST_CASE_METHOD(TwoLogs, "An unrelated log does not hide the source's first records") {
     REQUIRE(compare("__xy", "abcde") == "0 2");
     REQUIRE(compare("___", "___de") == "3 0");
-    REQUIRE(compare("___", "abcde", mirror::CutOver{3, 3}) == "3 0");
+    REQUIRE(compare("___", "abcde", mirror::CutOver{3, 3}) == "0 0");
+    REQUIRE(compare("__xy", "abcde", mirror::CutOver{3, 2}) == "0 2");
+    REQUIRE(compare("___", "____e", mirror::CutOver{3, 3}) == "3 0");
 }
 
 TEST_CASE_METHOD(TwoLogs, "A comparison reads few batches of long logs") {
