@@ -214,6 +214,10 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
                          controls.reports.facts_of(topic.name, *topic.record), around));
         shown.topic_id = controls.services.metadata.topic(topic.name)->id;
         shown.late_records = x_work == nullptr ? -1 : x_work->late_records(topic.name);
+        if (x_work == nullptr ||
+            optional_value(x_work->deleted(), topic.name) != shown.source_topic_id) {
+            shown.source_change.clear();  // the operator would delete records
+        }
     }
     status.problems = x_work == nullptr
                           ? std::vector<LinkStatus::Problem>{{"source", x_source_problem}}

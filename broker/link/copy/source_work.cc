@@ -1,5 +1,8 @@
 #include "broker/link/copy/source_work.h"
 
+#include "lib/kafka/admin/make_call.h"
+#include "lib/kafka/client/metadata_request.h"
+
 namespace millrace::broker::link {
 namespace {
 
@@ -62,7 +65,38 @@ Job<> SourceWork::follow_topics() {
         x_chores.at(kTopicsChore).hurry(kAfterChange);
     }
     (void)co_await count_late_records();
+    (void)co_await confirm_deletions();
     co_return changed;
+}
+
+// A broker may have old metadata, so all must answer alike, and the last leader must be among them.
+Job<> SourceWork::confirm_deletions() {
+    using Told = mirror::SourceMetadata;
+    const std::set<std::int32_t> brokers = key_set(x_link.metadata->brokers);
+    const auto leaders = std::exchange(x_leaders, {});
+    std::map<std::string, kafka::Uuid> gone;
+    for (const auto& [name, record] : x_link.topics()) {
+        const kafka::Uuid& id = record->source_topic_id;
+        const int now = x_link.metadata->leader_of({name, kafka::PartitionId(0)}, id).broker;
+        const int last = x_leaders[name] = now >= 0 ? now : value_or(leaders, name, -1);
+        if (record->fetches() && x_link.metadata->topic(name, id) == nullptr &&
+            (last < 0 || brokers.contains(last))) {
+            gone[name] = id;
+        }
+    }
+    for (auto broker = brokers.begin(); broker != brokers.end() && !gone.empty(); ++broker) {
+        const auto request = kafka::metadata_request(key_vector(gone));
+        auto call = admin::make_call<Told>(kafka::BrokerId(*broker), request, &Told::of);
+        call.envelope.versions = kafka::kWithoutCreation;
+        const Told told = (co_await x_link.ask_source(std::move(call))).value_or(Told());
+        std::erase_if(gone, [&, agrees = key_set(told.brokers) == brokers](const auto& one) {
+            const auto* listed = told.topic(one.first, {});  // without an id it may be the same
+            return !agrees || (listed != nullptr && listed->id.is_zero()) ||
+                   told.leader_of({one.first, {}}, one.second).stop == mirror::StopCause::none;
+        });
+    }
+    x_deleted = std::move(gone);
+    co_return {};
 }
 
 Job<> SourceWork::copy_offsets() {

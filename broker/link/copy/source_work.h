@@ -28,10 +28,13 @@ class SourceWork {
     std::vector<kafka::DescribeLinksResponse::Link::Problem> problems() const;
     // What the source has beyond the cut-over of a topic; -1 if that is not known.
     std::int64_t late_records(const std::string& topic) const;
+    // The names and ids of the topics that every broker of the source says it does not have.
+    const std::map<std::string, kafka::Uuid>& deleted() const { return x_deleted; }
 
  private:
     void start(std::string_view kind, Duration interval, const std::function<Job<>()>& round);
     Job<> follow_topics();
+    Job<> confirm_deletions();
     Job<> copy_offsets();
     Job<> watch_drain();
     Job<> count_late_records();
@@ -43,6 +46,8 @@ class SourceWork {
     Drain x_drain{x_link, x_topics, x_settings, x_offsets};
     std::string x_source_problem;
     std::map<std::string, std::int64_t> x_late_records;
+    std::map<std::string, std::int32_t> x_leaders;  // the last broker seen leading each topic
+    std::map<std::string, kafka::Uuid> x_deleted;
     std::map<std::string_view, Chore> x_chores;  // by the kind of their problems
 };
 

@@ -223,9 +223,7 @@ Future<> TopicCopy::create(const std::vector<std::string>& names,
         }
         controller::TopicSpec& spec = specs.emplace_back(
             name, static_cast<std::int32_t>(theirs->partitions.size()), factors[theirs->replicas]);
-        const auto read = settings.find(name);
-        const MirrorSettings copied =
-            read == settings.end() ? mirror_settings({}, {}) : read->second;
+        const MirrorSettings copied = value_or(settings, name, mirror_settings({}, {}));
         for (const auto& [key, value] : copied.values) {
             if (value) {
                 spec.configs[key] = *value;

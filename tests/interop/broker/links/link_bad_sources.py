@@ -13,6 +13,7 @@ import threading
 
 from harness.clients.aged_router import CONTROLLER
 from harness.faults.kafka_proxy import KafkaProxy, each_partition, framed
+from harness.free_port import free_port
 from harness.sasl_cluster import run
 from harness.servers.link_sites import LINK_FEATURE
 from harness.servers.rig import run_parts
@@ -22,6 +23,7 @@ MEBIBYTE = 1 << 20
 MEMORY_LIMIT_MIB = 200
 THROTTLE_SECONDS = 2
 INVALID_REQUEST, INVALID_CONFIG, CLUSTER_AUTHORIZATION_FAILED = 42, 40, 31
+UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER = 3, 6
 
 
 class Copy:
@@ -145,6 +147,40 @@ def replaced_source(rig):
     copy.check_recovers()
 
 
+def stale_metadata(rig):
+    """The operator deletes or detaches a mirror when source_change is set. Here the proxy is a broker that has missed the topic."""
+    copy, rounds = Copy(rig, "stale"), []
+    rig.source.create("unlinked")  # Only the controller asks for all topics, once in each round.
+
+    def await_rounds():
+        rounds.clear()
+        copy.link.wait(lambda: len(rounds) >= 2, "the controller has looked at the source")
+
+    def count(response):
+        rounds.extend(topic for topic in response["topics"] if topic["name"] == "unlinked")
+
+    def forget(response):
+        count(response)
+        leader = response["brokers"][0]
+        response["brokers"] = [leader | {"node_id": 7}, *(leader | {"port": port} for port in leader_ports)]
+        for topic in response["topics"]:
+            topic.update(error_code=UNKNOWN_TOPIC_OR_PARTITION, partitions=[])
+
+    copy.proxy.edits, leader_ports = {"Metadata": count}, []
+    await_rounds()
+    copy.proxy.edits = {"Metadata": forget, "Fetch": each_partition(lambda one: one.update(error_code=NOT_LEADER_OR_FOLLOWER))}
+    copy.proxy.disconnect()
+    for what, ports in ("is unknown to it", []), ("does not answer", [free_port()]):
+        leader_ports[:] = ports
+        await_rounds()
+        copy.link.await_stop(copy.place)
+        rig.checks.equal(f"one broker proves no deletion if the leader {what}", copy.link.topic("stale").get("source_change", ""), "")
+    copy.falsify()
+    copy.check_recovers()
+    rig.source.delete("stale")
+    copy.link.wait(lambda: copy.link.topic("stale").get("source_change") == "deleted", "a real deletion is confirmed")
+
+
 def throttling(rig):
     copy = Copy(rig, "throttled")
 
@@ -223,8 +259,8 @@ def refused_links(rig):
         check_refused("a circle of links", rig.new_link("circle", each.target, target).create("ro.*", status=1), "circle", "round")
 
 
-PARTS = [wrong_checksum, offsets_go_back, huge_response, cut_response, short_response, hanging_source, replaced_source, throttling,
-         refused_calls, refused_links]
+PARTS = [wrong_checksum, offsets_go_back, huge_response, cut_response, short_response, hanging_source, replaced_source, stale_metadata,
+         throttling, refused_calls, refused_links]
 
 
 def main(binaries, kind, *chosen):
