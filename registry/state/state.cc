@@ -236,8 +236,17 @@ std::vector<const Identified*> State::by_guid(const Guid& guid) const {
     return found;
 }
 
+// Another registry may have stored the version -1, which stands for the latest one.
 std::vector<VersionName> State::referrers(const std::string& subject, std::int32_t number) const {
-    return to_vector<VersionName>(value_or(x_referrers, std::pair(subject, number), {}));
+    auto names = value_or(x_referrers, std::pair(subject, number), {});
+    const auto* const floating = find_value(x_referrers, std::pair(subject, -1));
+    if (const Versions* const all = floating == nullptr ? nullptr : versions(subject)) {
+        auto live = std::ranges::find(all->rbegin(), all->rend(), false, &Version::is_deleted);
+        if (number == (live == all->rend() ? all->back() : *live).number) {
+            names.insert(floating->begin(), floating->end());
+        }
+    }
+    return to_vector<VersionName>(names);
 }
 
 const OrderedJson* State::setting(KeyType type, std::string_view subject) const {

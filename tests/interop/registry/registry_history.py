@@ -16,6 +16,7 @@ NOTE = {"name": "note", "type": ["null", "string"], "default": None}
 WRONG = {"name": "name", "type": "string", "default": None}
 PART = {"name": "part", "type": "Part"}
 LATEST_PART = {"references": [{"name": "Part", "subject": "Part", "version": -1}]}
+LATEST_PIECE = {"references": [{"name": "Part", "subject": "piece", "version": -1}]}
 
 
 def record(*fields, name="Order", **more):
@@ -84,6 +85,7 @@ def stored_records():
     versions = [(name, 1, content) for name, content in STORED.items()]
     versions += [("both", number, content) for number, content in enumerate(SPELLINGS["oneof"], 1)]
     versions += [("Part", 1, avro(name="Part")), ("floating", 1, avro(PART) | LATEST_PART)]
+    versions += [("piece", 1, avro(name="Part")), ("piece", 2, avro(NOTE, name="Part")), ("whole", 1, avro(PART) | LATEST_PIECE)]
     for number, (subject, version, content) in enumerate(versions, 1):
         yield {"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1}, {"id": number, **content}
     yield {"keytype": "CONFIG", "subject": "ruled", "magic": 0}, {"defaultRuleSet": {"domainRules": []}}
@@ -178,6 +180,12 @@ def deleted_ids(api, equal):
     equal("a deleted id takes only its own schema", [api.add(":.gone:b", one | {"id": 1}) for one in (avro(NOTE), avro())], [42205, 1])
 
 
+def latest_is_referenced(api, equal):
+    for path, wanted in (("piece", 42206), ("piece/versions/2", 42206), ("piece/versions/1", 1), ("whole", [1]), ("piece", [2]),
+                         ("piece?permanent=true", 42206), ("whole?permanent=true", [1]), ("piece?permanent=true", [1, 2])):
+        equal(f"with a stored reference to the version -1, deleting {path} gives {wanted}", api.ask(f"DELETE /subjects/{path}"), wanted)
+
+
 def rollback(api, equal):
     steps = [avro(), avro(NOTE), avro() | {"version": 3}, avro() | {"version": 3}, avro() | {"version": 9}, avro(NOTE) | {"version": -1}]
     equal("an old schema becomes the version that is named", [api.add("back", one) for one in steps], [1, 2, 3, 3, 42201, 4])
@@ -234,7 +242,8 @@ def taken_over(rig):
     site.create("_schemas", settings=COMPACTED)
     site.send("_schemas-0", [(json.dumps(key), json.dumps(value)) for key, value in stored_records()])
     registry = Registry(rig.stack, rig.binaries, rig.folder, site.addresses)
-    for step in differences, meanings, indexes, similar_names, history, deleted_ids, rollback, parameters, every_context:
+    for step in (differences, meanings, indexes, similar_names, history, deleted_ids, latest_is_referenced, rollback, parameters,
+                 every_context):
         step(Caller(registry), rig.checks.equal)
     registry.stop()
     for _ in range(2):  # the second replica forwards
