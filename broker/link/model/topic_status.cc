@@ -120,7 +120,8 @@ std::string describe_stop(const std::string& link, const std::string& topic,
     const std::string attach = fmt::format(
         "To see how much of it differs, and keep the rest, run `millrace link attach {} --topics {}`.",
         link, topic);
-    const std::string whole = "A compacted partition may be set aside as a whole. " + keep;
+    const std::string all = "It acts on all partitions of the topic that have stopped by then. ";
+    const std::string whole = all + "A compacted partition may be set aside as a whole. " + keep;
     switch (stop.cause) {
         case StopCause::diverged:
             return fmt::format(
@@ -142,7 +143,7 @@ std::string describe_stop(const std::string& link, const std::string& topic,
             return fmt::format(
                 "The source has deleted the offsets {} to {} before they were copied, so they are "
                 "lost. To drop the older records here too and go on, run `{} --skip-lost`. {}",
-                stop.first, stop.end - 1, resume, keep);
+                stop.first, stop.end - 1, resume, all + keep);
         case StopCause::tombstones_lost:
             return fmt::format(
                 "The copy has been behind for {} s, which is longer than delete.retention.ms, and "

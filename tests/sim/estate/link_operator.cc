@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "tests/sim/estate/consumers.h"
 
@@ -46,6 +47,24 @@ void release_tail(Location& site, const Place& place, std::int64_t from, const s
     const bool is_whole = place.topic == link::kTable && text.contains("as a whole");
     site.holdings.release(place, is_whole ? 0 : from);
     site->site.replica_checks().expect_rewind(place.topic);
+}
+
+// A partition may stop between the status and the order. It loses at most what follows the last
+// batch that the source has too.
+void release_late_stops(Estate& estate, Location& site, const std::string& topic,
+                        const std::vector<Standstill>& shown, const std::string& text) {
+    for (const Place& place : estate.places()) {
+        if (place.topic != topic || std::ranges::count(shown, place, &Standstill::place) > 0) {
+            continue;
+        }
+        const Result<LogImage> theirs = estate.other_than(site)->admin.read(place);
+        for (const auto& [base, bytes] : site.logs[place].batches | std::views::reverse) {
+            if (!theirs || (theirs->batches.contains(base) && theirs->batches.at(base) == bytes)) {
+                break;
+            }
+            release_tail(site, place, base, text);
+        }
+    }
 }
 
 }  // namespace
@@ -185,6 +204,9 @@ Status LinkOperator::obey(Location& site, const std::string& command,
         if (stop.place.topic == order.topics) {
             TRY(release_announced(site, stop, static_cast<LinkRemedy>(order.remedy)));
         }
+    }
+    if (order.remedy > 0 && text.contains("stopped by then")) {
+        release_late_stops(x_estate, site, order.topics, all, text);
     }
     // The source may have been replaced as well, which the status shows as a problem of its own.
     const Status answer = give(site, order);
