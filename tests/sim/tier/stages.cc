@@ -142,8 +142,11 @@ Status order_retention(TieredCluster& cluster) {
 // What stays is read at the end of the run.
 Status end_retention(TieredCluster& cluster) {
     TRY(cluster.heal());
+    // Producers would pass the limit again between two runs of retention.
+    const bool was_writing = std::exchange(cluster.site.workload().is_writing, false);
     TRY(cluster.eventually("retention has deleted what is due",
                            [&] { return check_retention(cluster); }));
+    cluster.site.workload().is_writing = was_writing;
     TRY(cluster.set_all("retention.ms", "-1"));
     return cluster.set_all("retention.bytes", "-1");
 }
