@@ -21,6 +21,13 @@ bool omits_log_start(ErrorCode error) {
            error == ErrorCode::kafka_storage_error;
 }
 
+// A batch has no topic name while its topic id is unknown.
+std::size_t partition_hash(const ProducedBatch& batch) {
+    return batch.topic_id.is_zero()
+               ? std::hash<kafka::TopicPartition>()(batch.id)
+               : std::hash<kafka::TopicIdPartition>()({batch.topic_id, batch.id.partition});
+}
+
 }  // namespace
 
 ErrorCode find_destination(Services& services, ProducedBatch& batch) {
@@ -54,7 +61,7 @@ ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> c
 }
 
 void ProduceOutcome::refuse(const ProducedBatch& batch, ErrorCode error, std::string message) {
-    x_refused.note(batch.id, batch.records, error);
+    x_refused.note(partition_hash(batch), batch.records, error);
     set_error(batch.index, error, std::move(message));
 }
 
@@ -121,8 +128,8 @@ void ProduceOutcome::append(const ProducedBatch& batch) {
     constexpr std::int16_t kAllInSync = -1;
     const ResponseIndex index = batch.index;
     if (!x_refused.empty()) {
-        const ErrorCode error =
-            x_refused.check(batch.id, batch.records, batch.partition->log().producers());
+        const ErrorCode error = x_refused.check(partition_hash(batch), batch.records,
+                                                batch.partition->log().producers());
         if (error != ErrorCode::none) {
             set_error(index, error, "the producer has to send its previous batch again first");
             return;

@@ -4,7 +4,7 @@ namespace millrace::broker::api {
 
 using kafka::ErrorCode;
 
-void RefusedBatches::note(const kafka::TopicPartition& id, BytesView records, ErrorCode error) {
+void RefusedBatches::note(std::size_t partition, BytesView records, ErrorCode error) {
     const auto batch = log::parse_batch_header(records);
     if (!kafka::is_retriable(error) || error == ErrorCode::corrupt_message || !batch ||
         !batch->has_producer() || batch->base_sequence < 0) {
@@ -13,13 +13,13 @@ void RefusedBatches::note(const kafka::TopicPartition& id, BytesView records, Er
     if (x_last.size() == kPartitionsMax) {
         x_last.clear();
     }
-    x_last[std::hash<kafka::TopicPartition>()(id)] = {
-        batch->producer_id, log::advance_sequence(batch->last_sequence(), 1), error};
+    x_last[partition] = {batch->producer_id, log::advance_sequence(batch->last_sequence(), 1),
+                         error};
 }
 
-ErrorCode RefusedBatches::check(const kafka::TopicPartition& id, BytesView records,
+ErrorCode RefusedBatches::check(std::size_t partition, BytesView records,
                                 const log::ProducerState& producers) {
-    const auto found = x_last.find(std::hash<kafka::TopicPartition>()(id));
+    const auto found = x_last.find(partition);
     if (found == x_last.end()) {
         return ErrorCode::none;
     }

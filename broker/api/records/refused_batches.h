@@ -10,17 +10,17 @@
 #include <unordered_map>
 
 #include "broker/log/format/producer_state.h"
-#include "lib/kafka/ids.h"
 
 namespace millrace::broker::api {
 
+// A partition is given as a hash, because the client chooses the length of its name.
 class RefusedBatches {
  public:
     // Remembers the batch if its producer will send it again after this error.
-    void note(const kafka::TopicPartition& id, BytesView records, kafka::ErrorCode error);
+    void note(std::size_t partition, BytesView records, kafka::ErrorCode error);
     // Returns the error of the partition's refused batch if these records directly follow it and
     // the log lacks it. Otherwise it forgets that batch and returns `none`.
-    kafka::ErrorCode check(const kafka::TopicPartition& id, BytesView records,
+    kafka::ErrorCode check(std::size_t partition, BytesView records,
                            const log::ProducerState& producers);
     bool empty() const { return x_last.empty(); }
 
@@ -34,7 +34,6 @@ class RefusedBatches {
         std::size_t batches = 1;  // no more than five can have been in flight
     };
 
-    // By the hash of the partition, because the client chooses the length of its name.
     std::unordered_map<std::size_t, Refused> x_last;
 };
 
