@@ -14,6 +14,7 @@ import urllib.request
 
 from harness.foreign_timeout import ForeignTimeout
 from harness.free_port import free_port
+from harness.paths import HARNESS
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server, java_command, java_jars
 
@@ -193,6 +194,7 @@ class RecordLoad:
     """An idempotent producer, the program rdkafka_load, and the comparison of what it had acknowledged with what the topic holds. For a
     with statement. settings: of librdkafka, each as name=value. writer: another program that writes the same records."""
 
+    ORDERED_WRITER = HARNESS / "clients/wide_producer.py"  # unlike librdkafka, it repeats nothing when a running leader steps down
     LINE = 20  # bytes of an acknowledgement in the file
 
     def __init__(self, program, addresses, topic, partitions, file, settings=(), writer=None):

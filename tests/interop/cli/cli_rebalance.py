@@ -65,7 +65,7 @@ def walk(cluster, checks, program):
     expect(cluster, checks, "--remove-brokers 0,1 --execute", 1, "orders-0: it has 2 replicas and 1 brokers would remain")
     expect(cluster, checks, "", 0, "Nothing was changed")
     rests_on(cluster, checks, "orders", "01")
-    with RecordLoad(program, cluster.addresses, "orders", PARTITIONS, cluster.folder / "orders") as load:
+    with RecordLoad(program, cluster.addresses, "orders", PARTITIONS, cluster.folder / "orders", writer=RecordLoad.ORDERED_WRITER) as load:
         load.wait_for(100, PROGRESS_SECONDS)
         expect(cluster, checks, "--leaders --execute", 0, "0 B to copy")
         expect(cluster, checks, "--add-brokers 2 --execute", 0, "moves done, 0 B left")

@@ -131,7 +131,8 @@ def run(binaries, program, jars, controller, java):
             cluster.start(controller)
             made = cluster.topics("--create", "--topic", TOPIC, "--replica-assignment", "0:1,0:1,0:1")
             checks.check("the topic is made", made.returncode == 0, made.stdout + made.stderr)
-            with RecordLoad(program, cluster.addresses, TOPIC, PARTITIONS, cluster.folder / "acknowledged") as load:
+            with RecordLoad(program, cluster.addresses, TOPIC, PARTITIONS, cluster.folder / "acknowledged",
+                            writer=RecordLoad.ORDERED_WRITER) as load:
                 load.wait_for(2000, PROGRESS_SECONDS)
                 for step in (hold_and_release, call_back, lambda mover: lose_brokers(mover, controller), elect):
                     step(mover)

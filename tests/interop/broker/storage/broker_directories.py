@@ -176,7 +176,8 @@ def main(binaries, program, *java):
         try:
             cluster.start(controller=0)
             disks.create(TOPIC, ",".join(["1:0:2"] * PARTITIONS))
-            with RecordLoad(program, cluster.addresses, TOPIC, PARTITIONS, cluster.folder / "acknowledged") as load:
+            with RecordLoad(program, cluster.addresses, TOPIC, PARTITIONS, cluster.folder / "acknowledged",
+                            writer=RecordLoad.ORDERED_WRITER) as load:
                 move_under_load(disks, load)
                 if disks.broker.id not in cluster.java:  # Kafka's throttle lets a whole small log through
                     interrupt_moves(disks)

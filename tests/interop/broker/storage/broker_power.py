@@ -22,7 +22,6 @@ from harness.failing_disks import Disk, fail_power, fail_power_of_brokers, folde
 from harness.faults.journals import USE_JOURNAL, replay_faults, replays
 from harness.kafka_cluster import PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad
-from harness.paths import HARNESS
 from harness.waiting import holds_within
 
 TOPIC = "load"
@@ -86,7 +85,7 @@ def cluster_on_disks(binaries, images, layout, settings=()):
 
 def load_on(cluster, rdkafka_load, layout):
     """librdkafka writes only where the leaders cannot change, for the reason that wide_producer.py gives."""
-    producer = {"writer": HARNESS / "clients/wide_producer.py"} if layout.is_wide or layout.brokers > 1 else {"settings": CLIENT_SETTINGS}
+    producer = {"writer": RecordLoad.ORDERED_WRITER} if layout.is_wide or layout.brokers > 1 else {"settings": CLIENT_SETTINGS}
     return RecordLoad(rdkafka_load, cluster.addresses, TOPIC, layout.partitions, cluster.folder / "acknowledged", **producer)
 
 
