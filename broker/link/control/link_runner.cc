@@ -17,13 +17,10 @@ constexpr Duration kCheckTimeMax = 15s;
 
 kafka::CommitLinkOffsetsRequest::Limit group_limit_of(const MirrorTopic& topic, std::int32_t index,
                                                       std::int64_t end) {
-    const bool is_cut = topic.record->phase == Phase::rewinding;
-    return {topic.name,
-            index,
-            end,
-            is_cut,
-            is_cut && topic.record->resumes == 0,
-            topic.record->phase == Phase::promoted ? topic.record->promoted_at : -1};
+    const mirror::MirrorRecord& record = *topic.record;
+    const bool is_cut = record.phase == Phase::rewinding;
+    const std::int64_t before_ms = record.phase == Phase::promoted ? record.promoted_at : -1;
+    return {topic.name, index, end, is_cut, is_cut && record.resumes == 0, before_ms};
 }
 
 }  // namespace

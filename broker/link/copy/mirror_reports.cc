@@ -134,11 +134,10 @@ TopicFacts MirrorReports::facts_of(const std::string& topic,
         facts.lowest_epoch = std::min(facts.lowest_epoch, state.leader_epoch);
         PartitionFacts& one = facts.partitions.emplace_back(index);
         one.has_leader = state.leader >= 0;
-        const auto reported = reports.partitions.find(index);
-        if (reported == reports.partitions.end()) {
+        if (!reports.partitions.contains(index)) {
             continue;
         }
-        const Partition& partition = reported->second;
+        const Partition& partition = reports.partitions.at(index);
         facts.highest_epoch = std::max(facts.highest_epoch, partition.report.leader_epoch);
         if (partition.revision == record.revision && state.leader >= 0 &&
             partition.report.leader_epoch >= state.leader_epoch &&

@@ -57,6 +57,9 @@ Job<> SourceWork::follow_topics() {
     const Status read = co_await x_topics.read_metadata();
     const bool needs_source = !x_link.record.is_closed() || x_link.has_fetching_topics();
     x_source_problem = read || !needs_source ? "" : read.error().message;
+    if (!x_source_problem.empty() && read.error().code == Errc::conflict) {
+        x_source_problem += "; to change the source, run millrace link update, or else fail over";
+    }
     if (!read) {
         co_return {};
     }

@@ -24,6 +24,7 @@ constexpr auto kWordings = std::to_array<Wording>({
     {"stop:topic-deleted", "was deleted at the source"},
     {"stop:topic-replaced", "deleted and created again"},
     {"stop:other-cluster", "Another cluster answers"},
+    {"stop:other-cluster", "to change the source", false},
     {"stop:own-records", "were written to this cluster"},
     {"stop:cut-undone", "had missed a cut", false},  // the link usually ends it by itself
     {"stop:tiered-tail", kEndTiering},
@@ -68,8 +69,11 @@ std::vector<Standstill> standstills_in(const link::LinkStatus& status) {
             read(topic.waiting_for, {}, false);
         }
     }
+    // A promotion needs the source even if no mirror is left to show a stop.
+    const bool awaits_source =
+        found.empty() && status.state == kafka::name_of(kafka::LinkState::promoting);
     for (const auto& problem : status.problems) {
-        if (problem.kind == "topics") {
+        if (problem.kind == "topics" || (problem.kind == "source" && awaits_source)) {
             read(problem.message, {}, false);
         }
     }
