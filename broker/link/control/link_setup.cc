@@ -82,11 +82,14 @@ bool LinkSetup::Trial::recalls(const std::string& topic) const {
     if (is_own && record->phase != mirror::Phase::promoted) {
         const bool stops_keeping =
             old_settings && !old_settings->follows_log_start && link.settings.follows_log_start;
+        const TopicFacts facts = link.facts_of({topic, record});
+        const auto stop = facts.first_stop(*record);
+        // A refusal also counts the mirrors that may stop before the command is repeated.
+        const bool may_stop = takes_all && !sets_aside() && !facts.is_done();
         // A comparison cannot tell whether tombstones are lost.
-        const auto stop = link.facts_of({topic, record}).first_stop(*record);
         return record->fetches() &&
                (!stop || stop->second.cause != mirror::StopCause::tombstones_lost) &&
-               (is(kafka::LinkAction::attach) ? stop.has_value()
+               (is(kafka::LinkAction::attach) ? stop || may_stop
                                               : stops_keeping || (changes_source() && attaches()));
     }
     return is(kafka::LinkAction::attach) ||
@@ -200,7 +203,7 @@ Job<> LinkSetup::ask_source(Trial& trial) const {
     CO_TRY(choose(trial, links));
     CO_TRY(co_await compare_topics(link, trial.choice.existing));
     // The refusal has to count all that the same command would cut with --set-aside-tail.
-    if (trial.old_settings && !describe_tails(trial.choice.existing).empty() &&
+    if (trial.present && std::ranges::any_of(trial.choice.existing, &Attachment::needs_cut) &&
         !std::exchange(trial.takes_all, true)) {
         CO_TRY(choose(trial, links));
         CO_TRY(co_await compare_topics(link, trial.choice.existing));

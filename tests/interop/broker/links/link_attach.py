@@ -107,6 +107,18 @@ def unrelated_topics(rig):
     link.await_copy(PLACE)
 
 
+def unnoticed_divergence(rig):
+    link = copying(rig)
+    await_round(link, "u")
+    link.run("detach", "--topics", "u")
+    link.target.write("u-0", "own")
+    link.run("pause")
+    link.source.delete("t")
+    link.source.write(link.source.create("t"), "x", "y", "z")
+    refusal = link.run("attach", "--topics", ".*", status=1)
+    rig.checks.check("a refusal counts a mirror that has not stopped yet", "t-0 (2 from offset 0)" in refusal, refusal)
+
+
 def restored_source(rig):
     link = copying(rig, source=backed_up(rig))
     lose(rig, link, link.source)
@@ -433,7 +445,7 @@ def second_attempt(rig):
 
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
-         restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link]
+         restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence]
 
 
 def main(binaries, kind, *chosen):
