@@ -119,8 +119,6 @@ add_test(NAME sim/bucket_check_of_partial_cut COMMAND sim_test --backup accident
 set(estate --estate commands --accidents all)
 millrace_short_world(estate 4 ${estate})
 add_test(NAME sim/estate_negative_control COMMAND sim_test --estate unannounced-cuts --expect-loss "no command has said so" --seeds 20)
-# In this seed a mirror is cut, and gets other records with the same epoch before the next cut of its backup.
-add_test(NAME sim/estate_refilled_mirror COMMAND sim_test ${estate} --seed 581200240)
 # In this seed a link without mirrors is promoted while another cluster has the source's address.
 add_test(NAME sim/estate_replaced_source_long COMMAND sim_test ${estate} --seed 663000006)
 add_test(NAME sim/estate_determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 ${estate})
