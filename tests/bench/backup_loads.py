@@ -352,6 +352,7 @@ def dev_trickle(options):
             for day in range(4):
                 with running_dev(options, folder) as (port, coordinator_port):
                     if day == 0:
+                        eventually(lambda port=port: metadata(port, [])[0], SECONDS, what="the controller is up")
                         with Connection(port) as controller:
                             create_topics(controller, [topic], [[0]])
                     eventually(functools.partial(serves, port, {topic: [0]}), SECONDS)
