@@ -46,6 +46,7 @@ StateRebuild::StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, boo
       x_log_start(log.segments().start_offset()),
       x_high_watermark(log.segments().high_watermark()),
       x_may_have_gaps(log.config().cleanup_compact || log.segments().cleaned_to()),
+      x_is_tiered(log.config().is_tiered()),
       x_has_passed_log_start(log.segments().start_offset() <= x_repaired->base_offset()) {
     x_repaired->txn_index() = log.segments().at(x_repaired->base_offset()).txn_index();
     for (const auto& [producer_id, producer] : log.producers().state().producers()) {
@@ -209,7 +210,10 @@ Status StateRebuild::end_segment() {
     }
     const auto stored = TRY(read_snapshot(end_offset));
     const std::int64_t damage_end = x_segments.upper_bound(repaired_base)->first;
-    if (stored && agrees(*stored, x_producers, damage_end)) {
+    // A log in doubt rolls without snapshots, and local retention stops only at a snapshot.
+    const bool owes_snapshots =
+        x_is_tiered && !x_is_tainted && !x_stored_snapshots.contains(x_segments.rbegin()->first);
+    if (stored && !owes_snapshots && agrees(*stored, x_producers, damage_end)) {
         x_outcome = Outcome::agreed;
     } else if (stored && x_is_tainted) {
         x_outcome = Outcome::met_damage;

@@ -50,6 +50,7 @@ class StateRebuild {
     const std::int64_t x_log_start;
     const std::int64_t x_high_watermark;
     const bool x_may_have_gaps;
+    const bool x_is_tiered;
     std::set<std::int64_t>
         x_open_in_log;  // first offsets of the transactions that the log has open
 

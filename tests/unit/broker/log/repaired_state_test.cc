@@ -1,5 +1,6 @@
 // Repairs of logs with transactions, and of replicas that are compacted differently.
 #include "broker/log/format/file_names.h"
+#include "broker/log/partition/log_parts.h"
 #include "lib/base/random.h"
 #include "lib/kafka/message_set.h"
 #include "tests/unit/broker/log/repaired_log.h"
@@ -279,6 +280,23 @@ TEST_CASE("A truncation across a damaged marker leaves the log in doubt until th
 
     REQUIRE(pair.own.log->last_stable_offset() == 4);
     REQUIRE(pair.own.table() == Table{{"a", "committed"}, {"b", "plain"}});
+}
+
+TEST_CASE("A repair gives a tiered log the snapshots that are missing behind a right one") {
+    Pair pair(false);
+    pair.own.config.has_bucket = pair.own.config.has_remote_storage = true;
+    for (const char* key : {"a", "b", "c"}) {
+        pair.put(key, "value");
+        pair.roll();
+    }
+    pair.own.log->set_config(pair.own.config);
+    ProducerHistory& producers = pair.own.log->parts().producers();
+    REQUIRE(producers.remove_snapshots([](std::int64_t offset) { return offset > 2; }));
+    pair.own.spoil({0});
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(producers.snapshots() == Snapshots{2, 4, 6});
 }
 
 TEST_CASE("A repair that a power failure interrupts at any step is completed later") {
