@@ -69,6 +69,22 @@ Job<> change_head(Znodes& znodes, std::function<void(std::optional<kafka::Backup
     });
 }
 
+// The end of a conflict raises the leader epochs above those of both copies, and the first cut may
+// come before that. A restore from it has to pass them all the same.
+Job<std::int32_t> epoch_after_conflict(const api::Services& services, archive::Backup backup,
+                                       CutName last) {
+    const auto header = CO_TRY(archive::if_intact(co_await backup.read_header(last)));
+    std::int32_t highest = header ? header->highest_epoch : 0;
+    for (const auto& [name, topic] : services.metadata.topics()) {
+        for (const auto& [index, partition] : topic.partitions) {
+            highest = std::max(highest, partition.leader_epoch);
+        }
+    }
+    co_return highest < controller::kPlausibleEpochMax - controller::kEpochStep
+        ? highest + controller::kEpochStep
+        : 0;
+}
+
 }  // namespace
 
 std::int64_t idle_millis_max(const settings::BackupSettings& settings) {
@@ -212,6 +228,10 @@ Job<Cut> CutChain::open() {
     Cut state = x_last == nullptr ? Cut() : *x_last;
     if (x_head.next_number > std::max<std::int64_t>(state.name.number + 1, 1)) {
         state.header.void_ranges.push_back({state.name.number + 1, x_head.next_number});
+    }
+    if (x_last == nullptr && !cuts.empty()) {
+        state.header.highest_epoch =
+            CO_TRY(co_await epoch_after_conflict(x_context.services, x_backup, cuts.back()));
     }
     if (x_last == nullptr && x_head.next_number > 1) {
         log_warning("backup", "no earlier cut can be built on, so all records are uploaded again");
