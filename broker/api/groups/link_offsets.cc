@@ -61,6 +61,7 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
         std::function<void()> done;
         bool has_members = false;
         std::map<kafka::TopicPartition, Position> positions = {};
+        std::map<kafka::TopicPartition, std::int64_t> log_offsets = {};  // of the commits
         ErrorCode error = ErrorCode::none;
 
         void note(ErrorCode other) { error = error == ErrorCode::none ? other : error; }
@@ -72,9 +73,14 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     }
 
     void lower_all(runtime::CountDown& open) {
-        std::vector<std::string> ids;
-        x_core.for_each_group([&](const auto& summary) { ids.push_back(summary.id); });
-        std::ranges::for_each(ids, [&](const auto& id) { serve({id, nullptr, open.add()}); });
+        std::vector<Work> all;
+        x_core.for_each_group([&](const group::GroupSummary& summary) {
+            all.push_back({summary.id, nullptr, open.add()});
+            for (const auto& [at, commit] : summary.offsets.committed()) {
+                all.back().log_offsets[at] = commit.log_offset;
+            }
+        });
+        std::ranges::for_each(all, [&](Work& work) { serve(std::move(work)); });
         for (const auto* partition :
              x_services.replicas.of_topic(std::string(kafka::kGroupTopic))) {
             const std::int32_t number = partition->id().partition.value();
@@ -116,13 +122,24 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
                                         own.offset, own.linked, source});
     }
 
+    // Two brokers' clocks decide only within the epoch that the coordinator had at the cut-over.
+    bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
+        const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
+        const auto index = static_cast<std::size_t>(home.partition.value());
+        const replica::Partition* partition = x_services.replicas.find(home);
+        const std::int64_t at = value_or(work.log_offsets, own.at, -1);
+        const auto epoch = partition == nullptr ? -1 : partition->log().epochs().epoch_at(at);
+        return epoch >= 0 && index < limit.group_epochs.size() && epoch != limit.group_epochs[index]
+                   ? epoch > limit.group_epochs[index]
+                   : own.commit_timestamp >= limit.before_ms;
+    }
+
     Changes lowered(const Work& work) const {
         Changes changes;
         for (const auto& [at, position] : work.positions) {
             const group::FetchedOffset& own = position.own;
             const Limit* limit = find_value(x_limits, at);
-            if (limit == nullptr ||
-                (limit->before_ms >= 0 && own.commit_timestamp >= limit->before_ms)) {
+            if (limit == nullptr || (limit->before_ms >= 0 && is_later(work, own, *limit))) {
                 continue;
             }
             const std::int64_t offset = std::min(own.offset, limit->offset);

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <algorithm>
 
+#include "lib/kafka/topic_name.h"
+
 namespace millrace::broker::link {
 namespace {
 
@@ -20,7 +22,8 @@ kafka::CommitLinkOffsetsRequest::Limit group_limit_of(const MirrorTopic& topic, 
     const mirror::MirrorRecord& record = *topic.record;
     const bool is_cut = record.phase == Phase::rewinding;
     const std::int64_t before_ms = record.phase == Phase::promoted ? record.promoted_at : -1;
-    return {topic.name, index, end, is_cut, is_cut && record.resumes == 0, before_ms};
+    const bool is_attached = is_cut && record.resumes == 0;
+    return {topic.name, index, end, is_cut, is_attached, before_ms, record.group_epochs};
 }
 
 }  // namespace
@@ -161,8 +164,14 @@ bool LinkRunner::step() {
 Job<> LinkRunner::end_phases(std::vector<Ending> endings,
                              std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits) {
     const Status lowered = co_await lower_group_offsets(x_link.controls, limits);
+    const auto* groups = x_link.controls.services.metadata.topic(kafka::kGroupTopic);
     for (auto& [topic, next] : endings) {
         next.owes_limits |= !lowered;
+        if (!lowered && groups != nullptr && topic.record->released.empty()) {
+            for (const auto& [index, state] : groups->partitions) {
+                next.group_epochs.push_back(state.leader_epoch);
+            }
+        }
         if (lowered ||
             (lowered.error().code == Errc::not_found && topic.record->phase == Phase::sealing)) {
             write(topic, next);

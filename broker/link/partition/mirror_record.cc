@@ -83,6 +83,9 @@ Status read_partitions(const json& stored, MirrorRecord& record) {
     record.past_cuts = TRY(rewinds_of(stored, "past_cuts"));
     record.unconfirmed_cuts = key_set(TRY(rows_of(stored, "unconfirmed_cuts", 0)));
     record.released = key_set(TRY(rows_of(stored, "released", 0)));
+    for (const json& epoch : value_at(stored, {"group_epochs"})) {
+        record.group_epochs.push_back(to_epoch(TRY(number_of(epoch, "an epoch", -1, INT32_MAX))));
+    }
     for (const auto& [index, row] : TRY(rows_of(stored, "cut_overs", 4))) {
         CutOver& cut = record.cut_overs[index] = {row[0], to_epoch(row[1]), row[2], row[3]};
         for (std::size_t i = 4; i + 1 < row.size(); i += 2) {
@@ -138,6 +141,9 @@ std::string encode(const MirrorRecord& record) {
     }
     for (const std::int32_t index : record.released) {
         stored["released"].push_back(Row{index});
+    }
+    for (const std::int32_t epoch : record.group_epochs) {
+        stored["group_epochs"].push_back(epoch);
     }
     for (const auto& [index, cut] : record.cut_overs) {
         Row row{index, cut.offset, cut.epoch, cut.source_end, cut.source_age_ms};

@@ -112,6 +112,7 @@ struct MirrorRecord {
     // These partitions take writes already, while the cut-over waits for others.
     std::set<std::int32_t> released = {};
     bool owes_limits = false;  // some groups had no coordinator when offsets were lowered
+    std::vector<std::int32_t> group_epochs = {};  // of __consumer_offsets then, by partition
 
     bool fetches() const { return phase == Phase::mirroring || phase == Phase::draining; }
     // The topic was promoted, and a restore of the coordinators has brought an older record back.

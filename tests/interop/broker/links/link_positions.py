@@ -286,6 +286,9 @@ def broker_down(sites):
     end = west.offset(up)
     for group in "a", "b":  # one for each coordinator
         west.commit(group, up, 99)
+    for group in "e", "f":  # as if the coordinator's clock were ahead
+        west.router.call(("group", group), "OffsetCommit", 1, group_id=group, topics=[dict(name="t", partitions=[
+            dict(partition_index=int(up[2:]), committed_offset=end + 2, commit_timestamp=1 << 42, committed_metadata="")])])
     west.brokers[1].stop()
     with subprocess.Popen(link.command("failover", "--timeout", "90"), stdout=subprocess.DEVNULL) as failover:
         link.wait(lambda: f"{down}; 1 of the topic's 2 partitions take writes" in link.topic("t")["waiting_for"], "one is released")
@@ -296,7 +299,7 @@ def broker_down(sites):
     checks.equal("the other one follows", (failover.returncode, link.topic("t")["aborted_count"]), (0, 2))
     west.write(down, "new")
     checks.equal("without its open transaction", west.values(down)[-1:], ["new"])
-    for group in "a", "b":
+    for group in "abef":
         link.await_offsets(group, {up: end})
     checks.equal("a commit since the release stays", west.committed("dc"[served]), {up: end + 2})
 

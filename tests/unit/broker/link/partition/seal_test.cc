@@ -111,7 +111,8 @@ TEST_CASE("A mirror record survives being stored, and a later version is refused
                               .aborted_count = 1,
                               .promoted_at = 123,
                               .released = {4},
-                              .owes_limits = true};
+                              .owes_limits = true,
+                              .group_epochs = {3, -1}};
     REQUIRE(decode_mirror(encode(record)).value() == record);
     REQUIRE(decode_mirror(R"({"version":2})").error().code == Errc::unsupported);
     REQUIRE(decode_mirror(R"({"version":1,"link":"old"})").error().code == Errc::malformed);
