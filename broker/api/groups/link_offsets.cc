@@ -59,9 +59,9 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
         std::string group_id;
         const Asked* asked;  // null: the group is lowered to the limits
         std::function<void()> done;
+        std::map<kafka::TopicPartition, group::CommittedOffset> commits = {};  // if it is lowered
         bool has_members = false;
         std::map<kafka::TopicPartition, Position> positions = {};
-        std::map<kafka::TopicPartition, std::int64_t> log_offsets = {};  // of the commits
         ErrorCode error = ErrorCode::none;
 
         void note(ErrorCode other) { error = error == ErrorCode::none ? other : error; }
@@ -75,10 +75,7 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     void lower_all(runtime::CountDown& open) {
         std::vector<Work> all;
         x_core.for_each_group([&](const group::GroupSummary& summary) {
-            all.push_back({summary.id, nullptr, open.add()});
-            for (const auto& [at, commit] : summary.offsets.committed()) {
-                all.back().log_offsets[at] = commit.log_offset;
-            }
+            all.push_back({summary.id, nullptr, open.add(), summary.offsets.committed()});
         });
         std::ranges::for_each(all, [&](Work& work) { serve(std::move(work)); });
         for (const auto* partition :
@@ -127,7 +124,7 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
         const auto index = static_cast<std::size_t>(home.partition.value());
         const replica::Partition* partition = x_services.replicas.find(home);
-        const std::int64_t at = value_or(work.log_offsets, own.at, -1);
+        const std::int64_t at = value_or(work.commits, own.at, {}).log_offset;
         const auto epoch = partition == nullptr ? -1 : partition->log().epochs().epoch_at(at);
         return epoch >= 0 && index < limit.group_epochs.size() && epoch != limit.group_epochs[index]
                    ? epoch > limit.group_epochs[index]

@@ -21,9 +21,8 @@ kafka::CommitLinkOffsetsRequest::Limit group_limit_of(const MirrorTopic& topic, 
                                                       std::int64_t end) {
     const mirror::MirrorRecord& record = *topic.record;
     const bool is_cut = record.phase == Phase::rewinding;
-    const std::int64_t before_ms = record.phase == Phase::promoted ? record.promoted_at : -1;
-    const bool is_attached = is_cut && record.resumes == 0;
-    return {topic.name, index, end, is_cut, is_attached, before_ms, record.group_epochs};
+    const std::int64_t at = record.phase == Phase::promoted ? record.promoted_at : -1;
+    return {topic.name, index, end, is_cut, is_cut && record.resumes == 0, at, record.group_epochs};
 }
 
 }  // namespace
