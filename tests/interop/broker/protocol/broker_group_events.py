@@ -96,7 +96,8 @@ def missed_deletion(rig):
     """A topic is created again while the only replica of the offsets is down."""
     site = rig.new_site(count=2, settings=[*SETTINGS, "millrace.new.cluster.features=true", "offsets.topic.replication.factor=1"]).start()
     site.committed("billing")
-    holder = site.brokers[site.topics()["__consumer_offsets"]["partitions"][0]["leader_id"]]
+    offsets = eventually(lambda: site.topics().get("__consumer_offsets"), what="the other broker knows the offsets topic")
+    holder = site.brokers[offsets["partitions"][0]["leader_id"]]
 
     def create():
         site.router.call(CONTROLLER, "CreateTopics", 5, timeout_ms=30_000, topics=[dict(
