@@ -125,6 +125,7 @@ void CommitHistory::look(const std::string& machine, broker::server::Node& node)
         if (partition->leads()) {
             follow(machine, *partition, past);
         }
+        past.local_starts[node.broker_id()] = partition->log().local_start_offset();
         if (partition->id().topic == link::kTable) {
             watch_replica(x_world, machine, node.broker_id(), *partition, past);
         }

@@ -35,8 +35,9 @@ struct Line {
 };
 
 struct PartitionPast {
-    std::vector<Line> lines{1};    // an election that loses committed records begins another one
-    std::int32_t epoch = -1;       // the highest that a leader has had
+    std::vector<Line> lines{1};  // an election that loses committed records begins another one
+    std::int32_t epoch = -1;     // the highest that a leader has had
+    std::map<std::int32_t, std::int64_t> local_starts;  // by broker
     std::int64_t learned = 0;      // the last line has the batches below this offset
     std::int64_t local_start = 0;  // the highest that a leader has had
     bool expects_loss = false;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "tests/sim/checks/stored_journal.h"
 #include "tests/sim/checks/stored_segments.h"
 #include "tests/sim/sim_inode.h"
@@ -123,11 +124,18 @@ bool LastCopies::is_damaged(const std::string& key) const {
 }
 
 // A consumer cannot read the objects of the backup, so they do not count for the living logs.
-std::set<std::string> LastCopies::find_lost(const Cluster& cluster) {
+std::set<std::string> LastCopies::find_lost(const Cluster& cluster, bool counts_dropped) {
     Copies living;
     Copies archived;
     for (std::int32_t id = 1; id <= cluster.site.broker_count(); ++id) {
-        living.merge(copies_on(cluster, id));
+        Copies local = copies_on(cluster, id);
+        const PartitionPast& past = cluster.history.partitions().at({link::kLedger, 0});
+        for (const auto& [base, bytes] : past.lines.back().batches) {
+            if (!counts_dropped && base < value_or(past.local_starts, id, 0)) {
+                local.erase(as_text(bytes));
+            }
+        }
+        living.merge(local);
     }
     for (const auto& [key, bytes] : x_bucket.objects) {
         if (!is_damaged(key)) {
@@ -159,8 +167,9 @@ Status LastCopies::check(const Cluster& cluster) {
     return {};
 }
 
+// A slow disk may still have a segment that its broker dropped while the object was intact.
 void LastCopies::excuse_losses(const Cluster& cluster) {
-    x_excused = find_lost(cluster);
+    x_excused = find_lost(cluster, false);
 }
 
 std::int64_t LastCopies::stranded_end(const Cluster& cluster) const {

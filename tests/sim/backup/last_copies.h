@@ -38,7 +38,7 @@ class LastCopies {
     // A description of each batch by its bytes, or of each cut by its key.
     using Items = std::map<std::string, std::string>;
 
-    std::set<std::string> find_lost(const Cluster& cluster);
+    std::set<std::string> find_lost(const Cluster& cluster, bool counts_dropped = true);
     Items committed(const Cluster& cluster, const Place& place, Instant time);
     bool is_damaged(const std::string& key) const;
 
