@@ -25,6 +25,11 @@ kafka::CommitLinkOffsetsRequest::Limit group_limit_of(const MirrorTopic& topic, 
     return {topic.name, index, end, is_cut, is_cut && record.resumes == 0, at, record.group_epochs};
 }
 
+bool is_deleted_at_source(const SourceWork* work, const MirrorTopic& topic) {
+    return work != nullptr &&
+           optional_value(work->deleted(), topic.name) == topic.record->source_topic_id;
+}
+
 }  // namespace
 
 LinkRunner::LinkRunner(const Controls& controls, std::string name, LinkRecord record,
@@ -219,8 +224,7 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
                          controls.reports.facts_of(topic.name, *topic.record), around));
         shown.topic_id = controls.services.metadata.topic(topic.name)->id;
         shown.late_records = x_work == nullptr ? -1 : x_work->late_records(topic.name);
-        if (x_work == nullptr ||
-            optional_value(x_work->deleted(), topic.name) != shown.source_topic_id) {
+        if (!is_deleted_at_source(x_work.get(), topic)) {
             shown.source_change.clear();  // the operator would delete records
         }
     }

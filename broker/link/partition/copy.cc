@@ -137,6 +137,22 @@ std::optional<Copy::Step> Copy::judge(const log::BatchHeader& header, const Posi
     return std::nullopt;
 }
 
+// Returns nothing if the copy may go on with this batch, or behind it.
+std::optional<Copy::Step> Copy::verify_end(const log::BatchHeader& theirs, std::int64_t start,
+                                           const OwnLog& log) {
+    if (const auto stop = difference(*x_last, theirs)) {
+        return stop->cause == StopCause::diverged ? diverged_at(stop->first, start, log) : *stop;
+    }
+    x_is_verified = true;
+    // The source has removed the batch. Only a request at the end tells whether it had it.
+    if (theirs.base_offset >= log.end &&
+        (x_parted_at || theirs.leader_epoch != x_last->leader_epoch)) {
+        return Wait{};
+    }
+    x_parted_at.reset();
+    return std::nullopt;
+}
+
 // What is wrong with a batch counts only when it is the first one that is new. Otherwise the
 // batches before it are appended, and the next answer begins with it.
 Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const Rules& rules) {
@@ -158,18 +174,9 @@ Copy::Step Copy::take_batches(const Response& answer, const OwnLog& log, const R
         const bool is_first = append.records.empty();
         at += header->size;
         if (is_first && verifies(log) && header->last_offset() >= log.end - 1) {
-            if (const auto stop = difference(*x_last, *header)) {
-                return stop->cause == StopCause::diverged
-                           ? diverged_at(stop->first, answer.log_start, log)
-                           : *stop;
+            if (auto step = verify_end(*header, answer.log_start, log)) {
+                return *std::move(step);
             }
-            x_is_verified = true;
-            // The source has removed the batch. Only a request at the end tells whether it had it.
-            if (header->base_offset >= log.end &&
-                (x_parted_at || header->leader_epoch != x_last->leader_epoch)) {
-                return Wait{};
-            }
-            x_parted_at.reset();
             if (header->last_offset() < log.end) {
                 continue;
             }

@@ -88,6 +88,8 @@ class Copy {
     // Returns nothing if the batch may follow `next_offset` and `epoch`.
     std::optional<Step> judge(const log::BatchHeader& header, const Position& next,
                               const Response& answer, const Rules& rules);
+    std::optional<Step> verify_end(const log::BatchHeader& theirs, std::int64_t start,
+                                   const OwnLog& log);
     Step take_batches(const Response& answer, const OwnLog& log, const Rules& rules);
 
     std::optional<log::BatchHeader> x_last;
