@@ -76,6 +76,11 @@ std::set<std::int64_t> numbers_in(const json& answer) {
     return numbers;
 }
 
+// The URL of a context lists its subjects with their prefix.
+std::string_view without_context(std::string_view subject, std::string_view urls) {
+    return urls.contains("/contexts/") ? subject.substr(subject.rfind(':') + 1) : subject;
+}
+
 json number_list(const json& answer) {
     return numbers_in(answer);
 }
@@ -210,8 +215,7 @@ void Subjects::encode(const CallPtr& call, const ChangeRequest& change,
         std::set<std::string> names;
         for (const json& one : answer) {
             if (const auto name = view_at(one, {}); is_subject_of(name, change.topic)) {
-                // The URL of a context lists its subjects with their prefix.
-                names.emplace(name.substr(urls().contains("/contexts/") ? name.rfind(':') + 1 : 0));
+                names.emplace(without_context(name, urls()));
             }
         }
         const bool encodes_key = names.erase(change.topic + "-key") > 0 && change.key;
