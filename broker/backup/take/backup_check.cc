@@ -48,6 +48,16 @@ std::string purge_problem(const ControlContext& context, const archive::Backup& 
     return "";
 }
 
+// The last cut before the window's start is kept. That may be a partial one, which is not among these.
+std::int64_t first_kept_time(const std::vector<archive::CutName>& whole, std::int64_t start_ms) {
+    const auto inside = std::ranges::upper_bound(whole.begin() + 1, whole.end(), start_ms, {},
+                                                 &archive::CutName::time_ms);
+    const archive::CutName& before = *std::prev(inside);
+    const bool may_be_gone =
+        before.time_ms < start_ms && inside != whole.end() && inside->number > before.number + 1;
+    return may_be_gone ? inside->time_ms : before.time_ms;
+}
+
 }  // namespace
 
 BackupCheck::BackupCheck(ControlContext& context, archive::Backup backup, CutChain& chain,
@@ -230,14 +240,12 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
         // The cuts before the last one at the start of the window may be deleted before the next check.
         const auto now = x_context.broker.loop().expiry_now(out.retention_ms);
         const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
-        const auto inside = std::ranges::upper_bound(x_restorable.begin() + 1, x_restorable.end(),
-                                                     is_held ? -1 : now->millis - out.retention_ms,
-                                                     {}, &archive::CutName::time_ms);
+        const std::int64_t start_ms = is_held ? -1 : now->millis - out.retention_ms;
         const bool has_outrun = !is_held &&
                                 out.last_whole_cut.number > x_restorable.back().number &&
                                 x_restorable.back().time_ms < now->millis - out.retention_ms;
         out.restorable_from_ms =
-            has_outrun ? out.last_whole_cut.time_ms : std::prev(inside)->time_ms;
+            has_outrun ? out.last_whole_cut.time_ms : first_kept_time(x_restorable, start_ms);
         out.restorable_until_ms = out.whole_at_ms;
         for (const auto& gap : x_chain.last()->header.gaps) {
             if (gap.to_ms > out.restorable_from_ms && gap.from_ms < out.restorable_until_ms) {
