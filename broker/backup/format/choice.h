@@ -4,6 +4,7 @@
 #include <span>
 
 #include "broker/backup/format/cut.h"
+#include "lib/base/time.h"
 
 namespace millrace::broker::archive {
 
