@@ -1,7 +1,8 @@
 // Covers a file with a disk image in memory that behaves like a cloud volume: every read and write
-// takes a fixed time, and only so many begin each second. Requests overlap, a request has at most
-// 1 MiB, and a flush is free, because such a volume has no volatile cache. The program exits when
-// the image is unmounted and no longer in use. tests/harness/faults/slow_disk.py puts a file system on it.
+// takes a fixed time, and only so many requests and bytes begin each second. Requests overlap, a
+// request has at most 1 MiB, and a flush is free, because such a volume has no volatile cache. The
+// program exits when the image is unmounted and no longer in use.
+// tests/harness/faults/slow_disk.py puts a file system on it.
 #define FUSE_USE_VERSION 35
 #include <fuse_lowlevel.h>
 
@@ -25,8 +26,9 @@ using Clock = std::chrono::steady_clock;
 
 class Disk {
  public:
-    Disk(std::span<char> image, Clock::duration latency, Clock::duration interval)
-        : x_image(image), x_latency(latency), x_interval(interval) {}
+    // A bandwidth of 0 bytes per second sets no limit.
+    Disk(std::span<char> image, Clock::duration latency, Clock::duration interval, long bandwidth)
+        : x_image(image), x_latency(latency), x_interval(interval), x_bandwidth(bandwidth) {}
 
     static Disk& of(fuse_req_t request) { return *static_cast<Disk*>(fuse_req_userdata(request)); }
 
@@ -38,10 +40,11 @@ class Disk {
         const std::span<char> bytes = x_image.subspan(at, std::min(size, x_image.size() - at));
         const Clock::time_point begins = std::max(Clock::now(), x_next_begin);
         x_next_begin = begins + x_interval;
+        x_transferred = std::max(begins, x_transferred) + transfer_time(std::ssize(bytes));
         if (written != nullptr) {
             std::memcpy(bytes.data(), written, bytes.size());
         }
-        x_queue.push_back({request, bytes, written != nullptr, begins + x_latency});
+        x_queue.push_back({request, bytes, written != nullptr, x_transferred + x_latency});
     }
 
     // Answers the requests that are due, and returns the time until the next one is.
@@ -68,10 +71,16 @@ class Disk {
         Clock::time_point due;
     };
 
+    std::chrono::nanoseconds transfer_time(long bytes) const {
+        return std::chrono::nanoseconds(x_bandwidth > 0 ? bytes * 1'000'000'000 / x_bandwidth : 0);
+    }
+
     std::span<char> x_image;
     Clock::duration x_latency;
     Clock::duration x_interval;
+    long x_bandwidth;
     Clock::time_point x_next_begin;
+    Clock::time_point x_transferred;
     std::deque<Pending> x_queue;  // bounded by the queue of the loop device
 };
 
@@ -118,9 +127,11 @@ void serve(fuse_session* session, Disk& disk) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    const auto number = [&](int i) { return argc == 5 ? std::strtol(argv[i], nullptr, 10) : 0; };
-    if (number(2) <= 0 || number(3) < 0 || number(4) <= 0) {
-        std::fputs("usage: slow_disk FILE MEBIBYTES MICROSECONDS REQUESTS_PER_SECOND\n", stderr);
+    const auto number = [&](int i) { return i < argc ? std::strtol(argv[i], nullptr, 10) : 0; };
+    if (argc > 6 || number(2) <= 0 || number(3) < 0 || number(4) <= 0 || number(5) < 0) {
+        std::fputs(
+            "usage: slow_disk FILE MEBIBYTES MICROSECONDS REQUESTS_PER_SECOND [BYTES_PER_SECOND]\n",
+            stderr);
         return 2;
     }
     const std::size_t size = static_cast<std::size_t>(number(2)) << 20U;
@@ -131,7 +142,7 @@ int main(int argc, char** argv) {
         return 1;
     }
     Disk disk({static_cast<char*>(image), size}, std::chrono::microseconds(number(3)),
-              std::chrono::nanoseconds(1'000'000'000 / number(4)));
+              std::chrono::nanoseconds(1'000'000'000 / number(4)), number(5));
     // A real disk waits neither for a processor nor for the write-back of its own pages. Both
     // calls need privileges, and the disk works without them.
     const sched_param priority{.sched_priority = 1};

@@ -64,7 +64,6 @@ static int new_socket(void) {
     const int made = (int)must(socket(AF_INET, SOCK_STREAM, 0), "socket");
     const int on = 1;
     setsockopt(made, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    setsockopt(made, IPPROTO_TCP, TCP_CONGESTION, "reno", 4);  // as our servers do on loopback
     return made;
 }
 
