@@ -170,14 +170,14 @@ AnsweredGroup::GroupTopic without_offsets(const AskedGroup::GroupTopic& topic,
 }
 
 AnsweredGroup fetch_group(Services& services, const Access& access, const AskedGroup& asked,
-                          bool require_stable, bool is_by_id) {
+                          const kafka::OffsetFetchRequest& request, bool is_by_id) {
     if (!access.may(AclOperation::describe, ResourceType::group, asked.group_id)) {
         return {.group_id = asked.group_id,
                 .error_code = wire_code(ErrorCode::group_authorization_failed)};
     }
     group::FetchRequest fetch{.group_id = asked.group_id,
                               .partitions = std::nullopt,
-                              .require_stable = require_stable,
+                              .require_stable = request.require_stable,
                               .member_id = asked.member_id,
                               .member_epoch = asked.member_epoch};
     std::vector<AnsweredGroup::GroupTopic> forbidden;
@@ -209,11 +209,13 @@ AnsweredGroup fetch_group(Services& services, const Access& access, const AskedG
             offset.topic_id != answer.topics.back().topic_id) {
             offset = {.at = offset.at};  // it was committed for an earlier topic of this name
         }
-        answer.topics.back().partitions.push_back({.partition_index = offset.at.partition.value(),
-                                                   .committed_offset = offset.offset,
-                                                   .committed_leader_epoch = offset.leader_epoch,
-                                                   .metadata = offset.metadata,
-                                                   .error_code = wire_code(offset.error)});
+        answer.topics.back().partitions.push_back(
+            {.partition_index = offset.at.partition.value(),
+             .committed_offset = offset.offset,
+             .committed_leader_epoch = offset.leader_epoch,
+             .metadata = offset.metadata,
+             .error_code = wire_code(offset.error),
+             .commit_time_ms = request.with_times ? offset.commit_timestamp : -1});
     }
     if (!asked.topics) {
         std::erase_if(answer.topics, [&](const auto& topic) {
@@ -308,7 +310,7 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
                 continue;
             }
             drop_repeated_offsets(asked, named[asked.group_id]);
-            response.groups.push_back(fetch_group(services, access, asked, request.require_stable,
+            response.groups.push_back(fetch_group(services, access, asked, request,
                                                   call.version() >= kOffsetTopicIdsFrom));
         }
         call.respond(response);
@@ -325,7 +327,7 @@ void handle_offset_fetch(Services& services, kafka::OffsetFetchRequest request,
         }
     }
     drop_repeated_offsets(asked, named[asked.group_id]);
-    AnsweredGroup answer = fetch_group(services, access, asked, request.require_stable, false);
+    AnsweredGroup answer = fetch_group(services, access, asked, request, false);
     if (call.version() < 2) {
         spread_error(asked, answer);
     }

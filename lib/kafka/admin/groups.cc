@@ -69,6 +69,9 @@ constexpr auto kOffsetsOfGroup = [](auto&& group) {
     return each_partition<GroupOffset>(group.topics, [](const auto& row) -> GroupOffset {
         if constexpr (requires { row.lag; }) {
             return {row.start_offset, row.leader_epoch, "", row.lag};
+        } else if constexpr (requires { row.commit_time_ms; }) {
+            return {row.committed_offset, row.committed_leader_epoch, row.metadata.value_or(""), -1,
+                    row.commit_time_ms};
         } else {
             return {row.committed_offset, row.committed_leader_epoch, row.metadata.value_or("")};
         }
@@ -131,7 +134,7 @@ Call<GroupOffsets> fetch_offsets(const std::string& group, bool is_stable) {
 }
 
 Call<OffsetsByGroup> fetch_offsets_of_many(const Names& groups) {
-    return fetch_by(OffsetFetchRequest{}, groups).since(kOffsetFetchOfMany);
+    return fetch_by(OffsetFetchRequest{.with_times = true}, groups).since(kOffsetFetchOfMany);
 }
 
 Call<OffsetsByGroup> fetch_share_offsets(const Names& groups) {

@@ -47,8 +47,9 @@ Call<Each<std::string>> delete_group(const std::string& group);
 struct GroupOffset {
     std::int64_t offset = -1;  // the start offset in a share group; -1: there is none
     std::int32_t leader_epoch = -1;
-    std::string metadata{};  // not in a share group
-    std::int64_t lag = -1;   // only in a share group, and only if the broker tells it
+    std::string metadata{};            // not in a share group
+    std::int64_t lag = -1;             // only in a share group, and only if the broker tells it
+    std::int64_t commit_time_ms = -1;  // only from fetch_offsets_of_many, and only from Millrace
 };
 using GroupOffsets = Each<TopicPartition, GroupOffset>;
 using OffsetsByGroup = Each<std::string, GroupOffsets>;
