@@ -10,8 +10,6 @@
 namespace millrace::kube_operator::server {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 constexpr std::string_view kLabelStrimziCluster = "strimzi.io/cluster";

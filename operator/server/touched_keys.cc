@@ -15,8 +15,6 @@ namespace millrace::kube_operator::server {
 namespace {
 
 using kube::JsonPtr;
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 constexpr std::string_view kCoordinator = "coordinator";

@@ -15,8 +15,6 @@
 namespace millrace::kube_operator::server {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 std::map<std::string, std::string> string_members(const json& object) {

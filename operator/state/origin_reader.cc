@@ -11,8 +11,6 @@
 namespace millrace::kube_operator::server {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 // Velero's file system restore copies the data while this init container keeps the server back.

@@ -11,7 +11,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::AclFilter;
-using kafka::ErrorCode;
 using kafka::ResourcePattern;
 
 constexpr const char* kNoAuthorizer = "No Authorizer is configured on the broker";

@@ -17,8 +17,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 constexpr events::Kind kLogLevelChanged{"log_level_changed", "config", LogLevel::warning,
                                         events::Weight::change, true};
 

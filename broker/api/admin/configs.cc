@@ -16,7 +16,6 @@ namespace {
 
 using kafka::DescribeConfigsRequest;
 using kafka::DescribeConfigsResponse;
-using kafka::ErrorCode;
 
 // DYNAMIC_BROKER_LOGGER_CONFIG. The protocol has it beside the layers that settings come from.
 constexpr auto kLoggerSource = static_cast<settings::ConfigLayer>(6);

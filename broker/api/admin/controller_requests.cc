@@ -19,7 +19,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::LeaderAndIsrPartition;
 using kafka::LeaderAndIsrPartitionError;
 using kafka::LeaderAndIsrRequest;

@@ -9,7 +9,6 @@ using controller::ElectionKind;
 using controller::PartitionOutcome;
 using kafka::ElectLeadersRequest;
 using kafka::ElectLeadersResponse;
-using kafka::ErrorCode;
 
 using Partitions = std::set<kafka::TopicPartition>;
 

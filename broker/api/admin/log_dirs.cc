@@ -16,7 +16,6 @@ namespace {
 
 using kafka::DescribeLogDirsRequest;
 using kafka::DescribeLogDirsResponse;
-using kafka::ErrorCode;
 
 constexpr events::Kind kMoveRequested{"move_requested", "log"};
 

@@ -14,7 +14,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::DescribeTopicPartitionsRequest;
-using kafka::ErrorCode;
 using kafka::MetadataRequest;
 using kafka::MetadataResponse;
 

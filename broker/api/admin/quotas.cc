@@ -13,7 +13,6 @@ namespace {
 using kafka::AlterClientQuotasRequest;
 using kafka::DescribeClientQuotasRequest;
 using kafka::DescribeClientQuotasResponse;
-using kafka::ErrorCode;
 using quota::Entity;
 using quota::Kind;
 

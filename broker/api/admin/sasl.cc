@@ -2,8 +2,6 @@
 
 namespace millrace::broker::api {
 
-using kafka::ErrorCode;
-
 // Logins are the work of server/authenticator. These requests get here only on a listener without
 // SASL, or from a client that has logged in already.
 

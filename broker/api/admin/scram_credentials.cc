@@ -6,7 +6,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using DescribeScramRequest = kafka::DescribeUserScramCredentialsRequest;
 using DescribeScramResponse = kafka::DescribeUserScramCredentialsResponse;
 

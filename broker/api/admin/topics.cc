@@ -11,8 +11,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 // Applies controller_mutation_rate to a number of partitions. Versions before strict_from do not know THROTTLING_QUOTA_EXCEEDED (KIP-599).
 template <class Request>
 std::function<bool(std::size_t)> mutation_quota(Services& services, const Call<Request>& call,

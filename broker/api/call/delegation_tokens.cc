@@ -10,7 +10,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::Principal;
 
 constexpr events::Kind kTokenCreated{"token_created", "token"};

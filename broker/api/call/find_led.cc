@@ -2,8 +2,6 @@
 
 namespace millrace::broker::api {
 
-using kafka::ErrorCode;
-
 namespace {
 
 using Check = ErrorCode (replica::Partition::*)(std::int32_t client_epoch) const;

@@ -36,6 +36,8 @@ class Replication;
 
 namespace millrace::broker::api {
 
+using kafka::ErrorCode;
+
 class Backups;
 class DelegationTokens;
 class GroupService;

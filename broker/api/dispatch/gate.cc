@@ -9,7 +9,6 @@ namespace millrace::broker::api {
 namespace {
 
 using enum AclOperation;
-using kafka::ErrorCode;
 
 template <class Request>
 using Refusal = std::optional<kafka::ResponseOf<Request>>;

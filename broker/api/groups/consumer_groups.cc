@@ -12,7 +12,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using DescribedConsumerGroup = kafka::ConsumerGroupDescribeResponse::Group;
 
 ErrorCode check_heartbeat_rights(const Access& access,

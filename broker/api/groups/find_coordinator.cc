@@ -11,7 +11,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::FindCoordinatorRequest;
 
 constexpr std::int8_t kGroup = 0;

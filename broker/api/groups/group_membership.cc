@@ -6,8 +6,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 Duration millis(std::int32_t value) {
     return std::chrono::milliseconds(value);
 }

@@ -4,8 +4,6 @@
 
 namespace millrace::broker::api {
 
-using kafka::ErrorCode;
-
 namespace {
 
 using InitCall = Call<kafka::InitProducerIdRequest>;

@@ -10,7 +10,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using DescribedShareGroup = kafka::ShareGroupDescribeResponse::Group;
 
 constexpr std::size_t kShareMemberIdMax = 36;

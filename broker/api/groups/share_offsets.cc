@@ -9,7 +9,6 @@ namespace millrace::broker::api {
 namespace {
 
 using group::ShareStateChange;
-using kafka::ErrorCode;
 
 void set_share_error(auto& answer, ErrorCode error, std::string_view message = {}) {
     answer.error_code = wire_code(error);

@@ -12,8 +12,6 @@
 
 namespace millrace::broker::api {
 
-using kafka::ErrorCode;
-
 namespace {
 
 constexpr std::size_t kLetterJobsMax = 16;           // each holds one read and one batch of letters

@@ -11,7 +11,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::DeleteRecordsRequest;
-using kafka::ErrorCode;
 
 constexpr events::Kind kRecordsDeleted{"records_deleted", "log", LogLevel::info,
                                        events::Weight::audit};

@@ -13,7 +13,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::ListOffsetsRequest;
 
 // Timestamps that stand for a place.

@@ -11,7 +11,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
 

@@ -11,7 +11,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::ProduceRequest;
 
 constexpr std::int16_t kProduceTopicIdsFrom = 13;

@@ -12,8 +12,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 // A request waits for room as long as its own timeout says, within these limits. A connection that
 // is not read does not notice that its client has gone, so the wait must end.
 constexpr Duration kRoomWaitMin = 5s;

@@ -5,8 +5,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 constexpr std::int64_t kShareMemberIdLengthMax = 36;
 
 // Java counts UTF-16 code units.

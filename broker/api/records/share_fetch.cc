@@ -7,7 +7,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
 using kafka::ShareFetchRequest;
 using kafka::ShareFetchResponse;
 using queue::ShareSessions;

@@ -10,8 +10,6 @@
 namespace millrace::kube_operator::bitnami {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 std::string missing_object(std::string_view kind, const std::string& name) {

@@ -15,7 +15,6 @@
 namespace millrace::kube_operator::bitnami {
 namespace {
 
-using kube::text_at;
 using nlohmann::json;
 
 std::vector<Workload> find_workloads(const std::vector<json>& objects, std::string_view server,

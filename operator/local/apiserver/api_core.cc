@@ -14,8 +14,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr const char* kOpenApiProtobuf =
     "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";

@@ -13,7 +13,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::value_at;
 
 TableObjects rows_of(const std::string& include) {
     return include == "None"     ? TableObjects::none

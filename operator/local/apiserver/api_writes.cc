@@ -11,8 +11,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 // Events and leases are written all the time and mean nothing after a restart: nobody waits for them to reach the disk.
 bool awaits_disk(const ResourceInfo& resource) {

@@ -13,8 +13,6 @@ namespace {
 
 using Json = nlohmann::json;
 using api::Quantity;
-using kube::text_at;
-using kube::value_at;
 
 void fill(Json& object, const char* key, Json value) {
     if (!object.contains(key) || object[key].is_null()) {

@@ -9,8 +9,6 @@
 namespace millrace::kube_operator::local {
 
 using kube::JsonPtr;
-using kube::text_at;
-using kube::value_at;
 
 namespace {
 

@@ -11,9 +11,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
-
 void check_names(const nlohmann::json& definition, Causes& causes) {
     const std::string group = text_at(definition, {"spec", "group"});
     const std::string plural = text_at(definition, {"spec", "names", "plural"});

@@ -8,9 +8,6 @@
 
 namespace millrace::kube_operator::local {
 
-using kube::text_at;
-using kube::value_at;
-
 GarbageCollector::GarbageCollector(Store& store, ResourceRegistry& registry, ObjectWriter& writer)
     : x_store(store), x_registry(registry), x_writer(writer) {
     store.observe([this](const Change& change) { note(change); });

@@ -7,9 +7,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
-
 // Lists of built-in kinds with their keys, as the API reference gives them ("patch merge key").
 constexpr auto kMergeKeys = std::to_array<std::pair<std::string_view, const char*>>({
     {"containers", "name"},

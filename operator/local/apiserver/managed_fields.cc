@@ -11,8 +11,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr std::size_t kUpdateEntriesMax = 10;
 constexpr const char* kAncient = "ancient-changes";

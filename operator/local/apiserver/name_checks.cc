@@ -11,8 +11,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 struct NameRule {
     bool (*holds)(std::string_view);

@@ -9,8 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 // A pod that runs has its time to end; the process runtime removes it afterwards with a grace of 0. A pod that was never
 // started goes at once.

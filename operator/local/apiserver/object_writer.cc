@@ -18,8 +18,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 ShapeContext shape_of(const ResourceInfo& resource) {
     return resource.custom ? ShapeContext{resource.schema.get(), "", false}

@@ -9,7 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::value_at;
 
 Json first_or_zero(const Json& object, const std::string& path) {
     const std::vector<const Json*> found = find_path(object, path);

@@ -9,8 +9,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::value_at;
-
 constexpr auto kKnownKeywords = std::to_array<std::string_view>({
     "type",
     "properties",

@@ -7,8 +7,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::value_at;
-
 constexpr std::size_t kReportedMax = 100;
 
 void prune(const nlohmann::json& schema, nlohmann::json& value, const std::string& path,

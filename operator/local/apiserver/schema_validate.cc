@@ -8,9 +8,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
-
 bool has_type(const nlohmann::json& value, std::string_view type) {
     if (type == "integer") {
         return value.is_number_integer() ||

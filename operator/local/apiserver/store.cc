@@ -8,9 +8,6 @@
 
 namespace millrace::kube_operator::local {
 
-using kube::text_at;
-using kube::value_at;
-
 std::string ObjectKey::to_string() const {
     return name_space.empty() ? fmt::format("{}/{}", resource, name)
                               : fmt::format("{}/{}/{}", resource, name_space, name);

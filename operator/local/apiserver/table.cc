@@ -10,7 +10,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::value_at;
 
 std::string joined(const std::vector<const Json*>& values) {
     std::string out;

@@ -12,8 +12,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr const char* kNone = "<none>";
 

@@ -9,7 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::value_at;
 
 std::string text_line(const char* type, std::string_view object) {
     return fmt::format("{{\"type\":\"{}\",\"object\":{}}}\n", type, object);

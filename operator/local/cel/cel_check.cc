@@ -7,7 +7,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::value_at;
 using Schema = const nlohmann::json*;  // null: the type is not known
 
 const nlohmann::json& root_metadata() {

@@ -15,8 +15,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 RestartPolicy policy_of(const Json& pod) {
     const std::string policy = text_at(pod, {"spec", "restartPolicy"});

@@ -11,8 +11,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 bool path_character(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||

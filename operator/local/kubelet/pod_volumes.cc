@@ -9,8 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr std::size_t kFileMax = 4 << 20;
 

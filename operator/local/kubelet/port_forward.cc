@@ -10,8 +10,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr Duration kConnectTime = 2s;
 // After one side has ended, the other has so long to read the rest.

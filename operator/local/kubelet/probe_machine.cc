@@ -8,8 +8,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 std::uint16_t port_of(const Json& port, const Json& container) {
     const Json* value = &port;

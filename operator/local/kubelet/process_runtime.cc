@@ -12,9 +12,6 @@
 namespace millrace::kube_operator::local {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
-
 constexpr Duration kLogCheck = 1s;  // how exactly the times of lines are known
 constexpr std::uint64_t kLogBytesMax = 64 << 20;
 

@@ -9,8 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 using Json = nlohmann::json;
 }  // namespace
-using kube::number_at;
-using kube::text_at;
 
 std::string to_text(const ContainerMark& mark) {
     return kube::to_text(Json{{"directory", mark.directory},
