@@ -122,7 +122,7 @@ struct StubServer {
             if (!taken.is_open()) {
                 return;
             }
-            prepare_connection(taken.get(), local_address(taken.get()));
+            prepare_connection(taken.get());
             watch(taken.get());
             connections.push_back(std::move(taken));
         }
