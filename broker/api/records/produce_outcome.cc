@@ -61,7 +61,9 @@ ProduceOutcome::ProduceOutcome(Services& services, Call<kafka::ProduceRequest> c
 }
 
 void ProduceOutcome::refuse(const ProducedBatch& batch, ErrorCode error, std::string message) {
-    x_refused.note(partition_hash(batch), batch.records, error);
+    if (const auto header = log::parse_batch_header(batch.records)) {
+        x_refusals.emplace_back(partition_hash(batch), *header, error);
+    }
     set_error(batch.index, error, std::move(message));
 }
 
@@ -173,6 +175,9 @@ void ProduceOutcome::acknowledge(std::size_t number, ErrorCode error) {
 }
 
 void ProduceOutcome::finish_appending() {
+    for (const auto& [partition, header, error] : x_refusals) {
+        x_refused.note(partition, header, error);
+    }
     finish_one();
     if (x_open == 0 || !x_needs_followers) {
         return;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -65,6 +66,8 @@ class ProduceOutcome : public std::enable_shared_from_this<ProduceOutcome> {
 
     Services& x_services;       // may be gone after finish_appending
     RefusedBatches& x_refused;  // of the connection; may be gone after finish_appending
+    // What x_refused is told once the earlier requests are appended.
+    std::vector<std::tuple<std::size_t, log::BatchHeader, kafka::ErrorCode>> x_refusals;
     runtime::Loop& x_loop;
     Call<kafka::ProduceRequest> x_call;
     std::int16_t x_acks;

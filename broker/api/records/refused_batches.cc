@@ -4,17 +4,15 @@ namespace millrace::broker::api {
 
 using kafka::ErrorCode;
 
-void RefusedBatches::note(std::size_t partition, BytesView records, ErrorCode error) {
-    const auto batch = log::parse_batch_header(records);
-    if (!kafka::is_retriable(error) || error == ErrorCode::corrupt_message || !batch ||
-        !batch->has_producer() || batch->base_sequence < 0) {
+void RefusedBatches::note(std::size_t partition, const log::BatchHeader& batch, ErrorCode error) {
+    if (!kafka::is_retriable(error) || error == ErrorCode::corrupt_message ||
+        !batch.has_producer() || batch.base_sequence < 0) {
         return;
     }
     if (x_last.size() == kPartitionsMax) {
         x_last.clear();
     }
-    x_last[partition] = {batch->producer_id, log::advance_sequence(batch->last_sequence(), 1),
-                         error};
+    x_last[partition] = {batch.producer_id, log::advance_sequence(batch.last_sequence(), 1), error};
 }
 
 ErrorCode RefusedBatches::check(std::size_t partition, BytesView records,

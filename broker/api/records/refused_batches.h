@@ -16,8 +16,9 @@ namespace millrace::broker::api {
 // A partition is given as a hash, because the client chooses the length of its name.
 class RefusedBatches {
  public:
-    // Remembers the batch if its producer will send it again after this error.
-    void note(std::size_t partition, BytesView records, kafka::ErrorCode error);
+    // Remembers the batch if its producer will send it again after this error. It must be called
+    // in the order of the appends, because the check of an earlier batch would forget it.
+    void note(std::size_t partition, const log::BatchHeader& batch, kafka::ErrorCode error);
     // Returns the error of the partition's refused batch if these records directly follow it and
     // the log lacks it. Otherwise it forgets that batch and returns `none`.
     kafka::ErrorCode check(std::size_t partition, BytesView records,

@@ -16,8 +16,7 @@ using kafka::Codec;
 constexpr std::int16_t kVersion = 8;
 constexpr std::size_t kLarge = 100'000;  // more than the loop inflates itself
 
-Bytes batch_of(Codec codec, std::size_t value_bytes) {
-    kafka::BatchOptions options;
+Bytes batch_of(Codec codec, std::size_t value_bytes, kafka::BatchOptions options = {}) {
     options.codec = codec;
     kafka::RecordBatchBuilder builder(options);
     const std::string value(value_bytes, 'v');
@@ -90,6 +89,27 @@ TEST_CASE("requests behind one that is being inflated are read, and keep their o
     REQUIRE(broker.log().log_end_offset() == 1);
     broker.disk.run_until_idle();
     REQUIRE(producer.results() == Results{1, 2, 3, 4});
+}
+
+TEST_CASE("a batch that waits does not make its connection forget the refusal of a later one") {
+    Broker broker;
+    Producer producer(broker);
+    const auto send = [&](std::int32_t sequence) {
+        producer.wire->receive(produce_frame(batch_of(Codec::lz4, kLarge,
+                                                      {.producer_id = kafka::ProducerId(7),
+                                                       .producer_epoch = kafka::ProducerEpoch(0),
+                                                       .base_sequence = sequence})));
+    };
+    replica::Partition& partition = *broker.replicas->find("t", 0);
+    const replica::Leadership leadership = partition.leadership();
+    send(0);
+    partition.stop();
+    send(1);
+    REQUIRE(partition.apply(leadership));
+    send(2);
+    broker.disk.run_until_idle();
+    const std::int64_t refused = -kafka::to_wire(kafka::ErrorCode::not_leader_or_follower);
+    REQUIRE(producer.results() == Results{0, refused, refused});
 }
 
 TEST_CASE("a connection is not read while too many of its bytes wait to be appended") {
