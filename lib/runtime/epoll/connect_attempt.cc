@@ -93,7 +93,6 @@ bool ConnectAttempt::begin(const SocketAddress& address) {
         return false;
     }
     x_socket = std::move(*socket);
-    avoid_pacing_on_loopback(x_socket.get(), address);
     const int outcome = ::connect(x_socket.get(), address.get(), address.length);
     if (outcome < 0 && errno != EINPROGRESS && errno != EINTR) {
         note_unusable(text_of_errno(errno));

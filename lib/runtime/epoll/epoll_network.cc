@@ -35,7 +35,6 @@ Result<OwnedDescriptor> bound_socket(const SocketAddress& address, const Endpoin
         const int& only = takes_both_families(at, options) ? off : on;
         ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof only);
     }
-    avoid_pacing_on_loopback(socket.get(), address);
     if (::bind(socket.get(), address.get(), address.length) < 0) {
         return fail_errno(errno, "listen on", at.to_string());
     }

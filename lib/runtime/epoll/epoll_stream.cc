@@ -28,12 +28,9 @@ constexpr std::size_t kFrameHead = 1024;
 
 Result<std::unique_ptr<Stream>> EpollStream::make(EpollLoop& loop, OwnedDescriptor socket,
                                                   const SocketAddress& peer) {
-    prepare_connection(socket.get(), peer);
-    std::unique_ptr<EpollStream> stream(new EpollStream(loop, std::move(socket), peer));
-    // Without a registration there is nothing to undo in the destructor.
-    stream->x_phase = Phase::closed;
-    stream->x_watch = TRY(loop.watch(stream->x_socket.get(), *stream));
-    stream->x_phase = Phase::open;
+    prepare_connection(socket.get());
+    std::unique_ptr<EpollStream> stream(new EpollStream(std::move(socket), peer));
+    TRY(stream->join(loop));
     return std::unique_ptr<Stream>(std::move(stream));
 }
 
@@ -42,15 +39,27 @@ EpollStream::~EpollStream() {
         *x_destroyed = true;
     }
     if (x_phase != Phase::closed) {
-        x_loop.unwatch(x_socket.get(), x_watch);
+        x_loop->unwatch(x_socket.get(), x_watch);
     }
 }
 
-EpollStream::Released EpollStream::release() {
-    CHECK(x_phase == Phase::open && x_handler == nullptr && x_output.empty());
+bool EpollStream::leave_loop() {
+    if (x_phase != Phase::open || x_end_seen || x_failure) {
+        return false;
+    }
+    x_loop->unwatch(x_socket.get(), x_watch);
     x_phase = Phase::closed;
-    x_loop.unwatch(x_socket.get(), x_watch);
-    return {std::move(x_socket), x_peer};
+    x_handler = nullptr;
+    x_flush_scheduled = x_reading_scheduled = false;
+    return true;
+}
+
+Status EpollStream::join(EpollLoop& loop) {
+    x_loop = &loop;
+    x_watch = TRY(loop.watch(x_socket.get(), *this));
+    x_phase = Phase::open;
+    schedule_flush();
+    return {};
 }
 
 void EpollStream::set_handler(StreamHandler* handler) {
@@ -102,7 +111,7 @@ void EpollStream::on_go_on() {
 void EpollStream::schedule_reading() {
     if (!x_reading_scheduled && x_phase == Phase::open) {
         x_reading_scheduled = true;
-        x_loop.go_on_next_turn(x_watch);
+        x_loop->go_on_next_turn(x_watch);
     }
 }
 
@@ -155,7 +164,7 @@ void EpollStream::end_input() {
 }
 
 std::optional<BytesView> EpollStream::receive_without_rest() {
-    std::span<std::byte> room = x_loop.read_buffer();
+    std::span<std::byte> room = x_loop->read_buffer();
     room = x_had_large_frame ? room.first(kFrameHead) : room;
     const ssize_t count = count_received(
         retry_interrupted([&] { return ::recv(x_socket.get(), room.data(), room.size(), 0); }),
@@ -174,7 +183,7 @@ std::optional<BytesView> EpollStream::receive_without_rest() {
 }
 
 std::optional<BytesView> EpollStream::receive_behind_rest() {
-    const std::span<std::byte> shared = x_loop.read_buffer();
+    const std::span<std::byte> shared = x_loop->read_buffer();
     const bool fills_frame = x_rest.missing() > 0;
     x_had_large_frame = fills_frame;
     std::span<std::byte> room = x_rest.room();
@@ -301,13 +310,13 @@ void EpollStream::schedule_flush() {
     const bool can_act = !x_blocked || x_failure.has_value() || x_output.empty();
     if (!x_flush_scheduled && x_phase != Phase::closed && can_act) {
         x_flush_scheduled = true;
-        x_loop.flush_at_turn_end(x_watch);
+        x_loop->flush_at_turn_end(x_watch);
     }
 }
 
 void EpollStream::on_flush() {
     if (!x_failure && !x_blocked && x_output.size() > kSentBytesPerTurn) {
-        x_loop.flush_backlog(x_watch);
+        x_loop->flush_backlog(x_watch);
     } else {
         flush(kSentBytesPerTurn);
     }
@@ -325,7 +334,7 @@ void EpollStream::flush(std::size_t budget) {
         return;
     }
     if (!x_blocked && !x_output.empty()) {
-        const Result<SendOutcome> outcome = x_output.send(x_socket.get(), x_loop.now(), budget);
+        const Result<SendOutcome> outcome = x_output.send(x_socket.get(), x_loop->now(), budget);
         if (!outcome) {
             finish(fail(outcome.error()));
             return;
@@ -336,12 +345,12 @@ void EpollStream::flush(std::size_t budget) {
         }
         if (*outcome == SendOutcome::loading) {
             x_flush_scheduled = true;
-            x_loop.run_after(1ms,
-                             [&loop = x_loop, watch = x_watch] { loop.flush_at_turn_end(watch); });
+            x_loop->run_after(
+                1ms, [&loop = *x_loop, watch = x_watch] { loop.flush_at_turn_end(watch); });
         }
         if (*outcome == SendOutcome::budget_spent) {
             x_flush_scheduled = true;
-            x_loop.flush_backlog(x_watch);
+            x_loop->flush_backlog(x_watch);
         }
     }
     if (x_phase == Phase::draining && x_output.empty()) {
@@ -361,11 +370,11 @@ void EpollStream::finish(Status why) {
     CHECK(x_phase != Phase::closed);
     x_phase = Phase::closed;
     x_output.clear();
-    x_loop.unwatch(x_socket.get(), x_watch);
+    x_loop->unwatch(x_socket.get(), x_watch);
     if (why) {
         // Unread bytes in the socket would make the kernel send a reset, which can overtake what was sent last.
         ::shutdown(x_socket.get(), SHUT_WR);
-        ::recv(x_socket.get(), x_loop.read_buffer().data(), x_loop.read_buffer().size(),
+        ::recv(x_socket.get(), x_loop->read_buffer().data(), x_loop->read_buffer().size(),
                MSG_DONTWAIT);
     }
     x_socket.reset();

@@ -22,12 +22,11 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     EpollStream(const EpollStream&) = delete;
     EpollStream& operator=(const EpollStream&) = delete;
 
-    // Gives up the socket of a stream that has not been used, so that another loop can take it. The stream is closed afterwards.
-    struct Released {
-        OwnedDescriptor socket;
-        SocketAddress peer;
-    };
-    Released release();
+    // Leaves its loop and its handler, and keeps its input and output. Returns false and stays if
+    // the connection is ending. It must not be called from a callback of the stream.
+    bool leave_loop();
+    // Goes on after leave_loop, on the thread of this loop. Errors: io_error.
+    Status join(EpollLoop& loop);
 
     void set_handler(StreamHandler* handler) override;
     void set_limits(const StreamLimits& limits) override;
@@ -48,11 +47,11 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     void close_with_alert(TlsAlert alert) override;
 
  private:
-    // Where the stream stands. Only open reads; draining sends what is queued; closed has no socket any more.
+    // Where the stream stands. Only open reads; draining sends what is queued; closed is on no loop.
     enum class Phase { open, draining, closed };
 
-    EpollStream(EpollLoop& loop, OwnedDescriptor socket, const SocketAddress& peer)
-        : x_loop(loop), x_socket(std::move(socket)), x_peer(peer) {}
+    EpollStream(OwnedDescriptor socket, const SocketAddress& peer)
+        : x_socket(std::move(socket)), x_peer(peer) {}
 
     void on_events(std::uint32_t events) override;
     void on_go_on() override;
@@ -75,7 +74,7 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     void note_written();
     void finish(Status why);
 
-    EpollLoop& x_loop;
+    EpollLoop* x_loop = nullptr;
     OwnedDescriptor x_socket;
     WatchId x_watch{};
     SocketAddress x_peer;
@@ -84,7 +83,7 @@ class EpollStream final : public Stream, public KernelTlsStream, private Watched
     InputBuffer x_rest;  // shown, and not consumed
     OutputQueue x_output;
     std::size_t x_received = 0;  // all bytes so far
-    Phase x_phase = Phase::open;
+    Phase x_phase = Phase::closed;
     bool x_paused = false;
     bool x_has_frames = false;
     bool x_had_large_frame = false;  // the next frame is probably large, too

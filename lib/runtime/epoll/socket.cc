@@ -101,19 +101,7 @@ Result<OwnedDescriptor> open_socket(int family) {
     return OwnedDescriptor(descriptor);
 }
 
-// The loopback interface cannot be congested. If the host's congestion control is BBR, it would
-// still pace the segments with a timer each, which triples the CPU time for sending. Linux has Reno
-// built in, and lets every user choose it.
-void avoid_pacing_on_loopback(int socket, const SocketAddress& address) {
-    constexpr std::string_view kReno = "reno";
-    if (const std::string host = address.to_endpoint().host;
-        host.starts_with("127.") || host == "::1") {
-        ::setsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, kReno.data(), kReno.size());
-    }
-}
-
-void prepare_connection(int socket, const SocketAddress& peer) {
-    avoid_pacing_on_loopback(socket, peer);
+void prepare_connection(int socket) {
     const int on = 1;
     ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);

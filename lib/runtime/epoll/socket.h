@@ -30,11 +30,8 @@ Result<std::vector<SocketAddress>> resolve(const Endpoint& endpoint);
 
 // Non-blocking, closed on exec.
 Result<OwnedDescriptor> open_socket(int family);
-// Chooses Reno as the congestion control if the address is one of loopback. Accepted connections
-// inherit that. A connection that began with BBR may still be paced, but at Reno's far higher rate.
-void avoid_pacing_on_loopback(int socket, const SocketAddress& address);
-// Sends short segments without delay, enables keep-alive probes, and calls avoid_pacing_on_loopback.
-void prepare_connection(int socket, const SocketAddress& peer);
+// Sends short segments without delay, and enables keep-alive probes.
+void prepare_connection(int socket);
 SocketAddress local_address(int socket);
 
 }  // namespace millrace::runtime

@@ -12,6 +12,7 @@
 #include "lib/base/check.h"
 #include "lib/runtime/buffer_pool.h"
 #include "lib/runtime/epoll/epoll_stream.h"
+#include "lib/runtime/epoll/moving_stream.h"
 #include "lib/runtime/half_close.h"
 #include "lib/runtime/life.h"
 
@@ -159,7 +160,7 @@ class Relay final : public HalfCloseHandler {
 
 class ProxyStream final : public Stream {
  public:
-    ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& socket);
+    ProxyStream(NetworkThread& thread, std::uint64_t id, std::unique_ptr<EpollStream> socket);
     ~ProxyStream() override;
     ProxyStream(const ProxyStream&) = delete;
     ProxyStream& operator=(const ProxyStream&) = delete;
@@ -358,17 +359,16 @@ void Relay::on_writable() {
     });
 }
 
-ProxyStream::ProxyStream(NetworkThread& thread, std::uint64_t id, EpollStream& socket)
-    : x_thread(thread), x_id(id), x_peer(socket.peer()), x_local(socket.local()) {
+ProxyStream::ProxyStream(NetworkThread& thread, std::uint64_t id,
+                         std::unique_ptr<EpollStream> socket)
+    : x_thread(thread), x_id(id), x_peer(socket->peer()), x_local(socket->local()) {
     thread.proxies.emplace(id, this);
     // Ahead of every message: those are posted at the end of the turn.
-    thread.loop.post([&thread, id, released = socket.release()]() mutable {
-        auto stream = EpollStream::make(thread.loop, std::move(released.socket), released.peer);
-        if (stream) {
-            thread.relays.emplace(id, std::make_unique<Relay>(thread, id, std::move(*stream)));
+    thread.loop.post([&thread, id, socket = std::move(socket)]() mutable {
+        if (const Status joined = socket->join(thread.loop)) {
+            thread.relays.emplace(id, std::make_unique<Relay>(thread, id, std::move(socket)));
         } else {
-            thread.to_proxies.send(
-                id, [why = stream.error()](ProxyStream& proxy) { proxy.finish(fail(why)); });
+            thread.to_proxies.send(id, [joined](ProxyStream& proxy) { proxy.finish(joined); });
         }
     });
 }
@@ -442,8 +442,12 @@ void ProxyStream::deliver() {
 
 class ThreadedNetwork final : public Network {
  public:
-    ThreadedNetwork(Loop& loop, Network& network, std::function<unsigned()> threads)
-        : x_loop(loop), x_network(network), x_thread_count(std::move(threads)) {}
+    ThreadedNetwork(Loop& loop, Network& network, std::function<unsigned()> threads,
+                    std::size_t loop_bytes_max)
+        : x_loop(loop),
+          x_network(network),
+          x_thread_count(std::move(threads)),
+          x_load(loop, loop_bytes_max) {}
 
     Result<std::unique_ptr<Listener>> bind(const Endpoint& at, const ListenOptions& options,
                                            AcceptCallback on_accept) override {
@@ -458,7 +462,6 @@ class ThreadedNetwork final : public Network {
     void avoid(const Endpoint& name, const Endpoint& address) override {
         x_network.avoid(name, address);
     }
-    // Chooses the thread with the fewest connections.
     std::unique_ptr<Stream> move_to_thread(std::unique_ptr<Stream> stream) override {
         const unsigned count = x_thread_count();
         if (count == 0) {
@@ -467,25 +470,33 @@ class ThreadedNetwork final : public Network {
         while (x_threads.size() < count) {
             x_threads.push_back(std::make_unique<NetworkThread>(x_loop));
         }
-        const auto least =
-            std::ranges::min_element(x_threads.begin(), x_threads.begin() + count, {},
-                                     [](const auto& thread) { return thread->proxies.size(); });
-        auto* socket = dynamic_cast<EpollStream*>(stream.get());
-        CHECK(socket != nullptr, "only sockets can move to other threads");
-        return std::make_unique<ProxyStream>(**least, x_next_id++, *socket);
+        return std::make_unique<MovingStream>(
+            std::move(stream), x_load, std::bind_front(&ThreadedNetwork::make_proxy, this, count));
     }
 
  private:
+    // Chooses the thread with the fewest connections.
+    std::unique_ptr<Stream> make_proxy(unsigned threads, std::unique_ptr<EpollStream> socket) {
+        const auto least =
+            std::ranges::min_element(x_threads.begin(), x_threads.begin() + threads, {},
+                                     [](const auto& thread) { return thread->proxies.size(); });
+        return std::make_unique<ProxyStream>(**least, x_next_id++, std::move(socket));
+    }
+
     Loop& x_loop;
     Network& x_network;
     std::function<unsigned()> x_thread_count;
     std::vector<std::unique_ptr<NetworkThread>> x_threads;
+    LoopLoad x_load;
     std::uint64_t x_next_id = 1;
 };
 
 }  // namespace
 
 std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> stream, MakeLayer make) {
+    if (auto* const moving = dynamic_cast<MovingStream*>(stream.get())) {
+        stream = moving->move_unused();
+    }
     if (auto* const proxy = dynamic_cast<ProxyStream*>(stream.get())) {
         proxy->add_layer(std::move(make));
         return stream;
@@ -494,8 +505,9 @@ std::unique_ptr<Stream> add_layer(Loop& loop, std::unique_ptr<Stream> stream, Ma
 }
 
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
-                                               std::function<unsigned()> threads) {
-    return std::make_unique<ThreadedNetwork>(loop, network, std::move(threads));
+                                               std::function<unsigned()> threads,
+                                               std::size_t loop_bytes_max) {
+    return std::make_unique<ThreadedNetwork>(loop, network, std::move(threads), loop_bytes_max);
 }
 
 }  // namespace millrace::runtime

@@ -21,8 +21,9 @@ namespace {
 constexpr std::size_t kMiB = std::size_t{1} << 20;
 
 struct FrameLink {
-    void connect(unsigned threads) {
-        network = make_threaded_network(loop, sockets, [threads] { return threads; });
+    void connect(unsigned threads, std::size_t loop_bytes_max = 0) {
+        network =
+            make_threaded_network(loop, sockets, [threads] { return threads; }, loop_bytes_max);
         listener = *network->listen({"127.0.0.1", 0}, {}, [this](std::unique_ptr<Stream> stream) {
             server.take(std::move(stream));
         });
@@ -30,6 +31,13 @@ struct FrameLink {
             client.take(network->move_to_thread(std::move(*stream)));
         });
         run_until(loop, [&] { return client.stream != nullptr && server.stream != nullptr; });
+    }
+
+    void echo(std::size_t bytes) {
+        const std::size_t before = client.frames.size();
+        server.echoes = true;
+        client.stream->write(to_bytes(make_frame(bytes, 1)));
+        run_until(loop, [&] { return client.frames.size() > before; });
     }
 
     EpollLoop loop;
@@ -41,7 +49,8 @@ struct FrameLink {
 };
 
 TEST_CASE_METHOD(FrameLink, "frames of all sizes stay intact while they are kept and echoed") {
-    connect(GENERATE(0U, 2U));
+    // The connections move in the middle of a frame, with output queued.
+    connect(GENERATE(0U, 2U), GENERATE(0UZ, kMiB));
     server.echoes = true;
     server.pause_chance = GENERATE(0.0, 0.3);
     const std::vector<std::string> sent = send_mixed_frames(*client.stream);
@@ -78,12 +87,13 @@ TEST_CASE_METHOD(FrameLink, "large frames that have arrived together are shown i
     REQUIRE(most_in_a_turn == 2);
 }
 
-TEST_CASE_METHOD(FrameLink, "frames are inspected on the network thread of either end") {
+TEST_CASE_METHOD(FrameLink,
+                 "either end moves to a thread, which inspects frames, once it is busy") {
     struct Note : FrameNote {
         BytesView body;
         std::thread::id thread = std::this_thread::get_id();
     };
-    connect(1);
+    connect(1, kMiB);
     for (FrameEcho* end : {&server, &client}) {
         end->stream->inspect_frames([](BytesView body) {
             auto note = std::make_shared<Note>();
@@ -91,9 +101,12 @@ TEST_CASE_METHOD(FrameLink, "frames are inspected on the network thread of eithe
             return note;
         });
     }
-    server.echoes = true;
-    client.stream->write(to_bytes(make_frame(100, 1)));
-    run_until(loop, [&] { return !client.frames.empty(); });
+    echo(100);
+    echo(100);
+    REQUIRE(server.last_note == nullptr);
+    REQUIRE(client.last_note == nullptr);
+    echo(kMiB);
+    echo(100);
     for (const FrameEcho* end : {&server, &client}) {
         const auto* note = dynamic_cast<const Note*>(end->last_note.get());
         REQUIRE(note != nullptr);
@@ -104,13 +117,15 @@ TEST_CASE_METHOD(FrameLink, "frames are inspected on the network thread of eithe
 
 TEST_CASE_METHOD(FrameLink, "a network thread hands over a length that must be refused") {
     connect(1);
+    echo(10);
     client.stream->write(to_bytes(make_frame(10, 1) + "\xff\xff\xff\xff"));
     run_until(loop, [&] { return server.saw_overlong; });
-    REQUIRE(server.frames.size() == 1);
+    REQUIRE(server.frames.size() == 2);
 }
 
 TEST_CASE_METHOD(FrameLink, "a stream may be destroyed after its threaded network") {
-    connect(1);
+    connect(1, GENERATE(0UZ, kMiB));
+    echo(10);
     listener.reset();
     network.reset();
     REQUIRE_NOTHROW(client.stream.reset());
