@@ -277,6 +277,10 @@ void Connection::handle_frame(BytesView frame, runtime::FrameOrigin origin) {
     // A request that waits for its acknowledgement must not keep its bytes in memory.
     slot->origin = {};
     slot->produce_queue = nullptr;
+    // Any number of a follower's reports may come while its fetch waits.
+    if (slot->done() && !slot->has_answer()) {
+        std::erase(x_slots, slot);
+    }
     // Before the answer too: requests that are already on their way would pass the quota.
     mute(slot->throttle);
 }

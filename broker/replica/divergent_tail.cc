@@ -12,6 +12,8 @@ namespace millrace::broker::replica {
 
 namespace {
 
+constexpr events::Kind kReplicaTruncated{"replica_truncated", "replica", LogLevel::info,
+                                         events::Weight::audit};
 constexpr events::Kind kTailKept{"tail_kept", "replica", LogLevel::error, events::Weight::loss};
 constexpr events::Kind kTailSetAside{"tail_set_aside", "replica", LogLevel::warning,
                                      events::Weight::loss};
@@ -33,6 +35,28 @@ std::string stray_folder_of(const Partition& partition) {
 }
 
 }  // namespace
+
+void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
+                      std::function<void(const Status&)> then) {
+    log::PartitionLog& log = partition.log();
+    // The cut of a mirror is no loss, but compaction may have removed values that only the records
+    // behind it supersede. The leader has them, or gets them again from the source.
+    if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
+        log.cleaned_to().value_or(0) > new_end) {
+        new_end = std::min(new_end, log.log_start_offset());
+    }
+    log.truncate_to(
+        new_end, [sink, id = partition.id(), leader = partition.leadership().leader, new_end,
+                  end = log.log_end_offset(), then = std::move(then)](const Status& cut) {
+            // A former leader that wrote nothing only forgets its epoch.
+            if (cut && new_end < end) {
+                sink.emit({kReplicaTruncated, events::of_partition(id), "the replica is truncated",
+                           fmt::format("offsets {} to {}", new_end, end - 1),
+                           fmt::format("its leader, broker {}, lacks these records", leader)});
+            }
+            then(cut);
+        });
+}
 
 std::int64_t DivergentTail::kept_records() const {
     const log::PartitionLog& log = x_partition.log();

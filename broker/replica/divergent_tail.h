@@ -15,6 +15,10 @@ namespace millrace::broker::replica {
 using ElectionInquiry =
     std::function<void(const kafka::TopicPartition&, std::function<void(const PastElections&)>)>;
 
+// Truncates a follower's log to an end that DivergentTail has permitted, and emits the event.
+void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
+                      std::function<void(const Status&)> then);
+
 class DivergentTail {
  public:
     // The partition owns this object.

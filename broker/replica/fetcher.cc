@@ -22,13 +22,13 @@ namespace {
 
 constexpr events::Kind kReplicaRestarted{"replica_restarted", "replica", LogLevel::info,
                                          events::Weight::audit};
-constexpr events::Kind kReplicaTruncated{"replica_truncated", "replica", LogLevel::info,
-                                         events::Weight::audit};
 
 constexpr std::int16_t kFetchByNameMax = 12;     // later versions know topics by their ids only
 constexpr std::int16_t kFeaturesListedFrom = 4;  // a version of ApiVersions
 constexpr Duration kThrottledFor = 100ms;        // before the rate is looked at again
-constexpr Duration kPreparationPause = 2ms;      // while a log reads the end of its active segment
+// How long a fetch waits for a sync. Without reports, not waiting delays the acknowledgement.
+constexpr Duration kSyncWaitMax = 10ms;
+constexpr Duration kSyncWaitMaxWithoutReports = 100ms;
 // Partitions that join the session with one request, which the leader serves in one turn.
 constexpr std::size_t kJoiningMax = 1'000;
 constexpr Duration kFullDiskAbsence = 10s;
@@ -40,6 +40,23 @@ log::SpaceUse space_use_of(const Partition& partition, std::int32_t broker_id) {
     return is_added || partition.log().config().mirror == log::MirrorRole::restoring
                ? log::SpaceUse::bulk
                : log::SpaceUse::follower;
+}
+
+// The leader of a mirror takes the next fetch for the proof that a cut is durable.
+bool is_cut_unfinished(const log::PartitionLog& log) {
+    return log.is_truncating() || !log.durability().is_settled() ||
+           (log.config().mirror == log::MirrorRole::closed && log.durability().is_syncing());
+}
+
+LeaderSession::Wanted position_of(const Partition& partition) {
+    const log::PartitionLog& log = partition.log();
+    return {log.topic_id().value_or(kafka::Uuid{}),
+            {.partition = partition.id().partition.value(),
+             .current_leader_epoch = partition.leadership().leader_epoch,
+             .fetch_offset = log.log_end_offset(),
+             .last_fetched_epoch = log.epochs().latest(),
+             .log_start_offset = log.log_start_offset(),
+             .stored_offset = partition.is_stored() ? -1 : partition.stored_end()}};
 }
 
 }  // namespace
@@ -76,27 +93,22 @@ void Fetcher::follow(const kafka::TopicPartition& id) {
     entry.second.watcher =
         std::make_unique<Partition::Watcher>(*partition, News::stored, [this, &entry] {
             list(entry);
-            if (x_storing == &entry) {
-                pump_at(x_runtime.loop.now());
-            }
+            x_synced.push_back(&entry);
+            pump_at(x_reconnects.until());
         });
     if (is_new) {
         postpone(entry, x_runtime.loop.now());
     } else {
         list(entry);
     }
-    if (!x_busy && (x_storing == nullptr || x_storing == &entry)) {
-        pump_at(x_reconnects.until());
-    }
+    pump_at(x_reconnects.until());
 }
 
 void Fetcher::release(const kafka::TopicPartition& id) {
     if (const auto found = x_followed.find(id); found != x_followed.end()) {
         found->second.is_released = true;
         list(*found);
-        if (x_storing == &*found) {
-            pump_at(x_runtime.loop.now());
-        }
+        pump_at(x_reconnects.until());
     }
 }
 
@@ -142,24 +154,25 @@ Partition* Fetcher::followed_partition(const Entry& entry) {
     return entry.second.is_released ? nullptr : followed_partition(entry.first);
 }
 
-// Only what the last response brought may still be on its way to the disk. A partition without a
-// backlog does not run ahead, because that would delay its acknowledgements.
-bool Fetcher::may_run_ahead(const Followed& followed, const Partition& partition) const {
-    return x_leader_has_more && followed.has_backlog && partition.log().durability().is_settled() &&
-           partition.stored_end() >= followed.offset;
-}
-
-// Records can be durable in the journal while they still wait in memory for their segment.
-bool Fetcher::waits_for_room(const Followed& followed, log::PartitionLog& log) {
-    const bool has_appended = followed.offset >= 0 && log.log_end_offset() > followed.offset;
-    if (!has_appended || log.gate().is_paused() || !log.gate().is_backlogged()) {
-        return false;
+// Whether the next fetch waits for a quick sync, or for memory in the log directory.
+bool Fetcher::awaits_disk() {
+    Partition* last = x_last_appended == nullptr ? nullptr : followed_partition(*x_last_appended);
+    if (last != nullptr && last->log().gate().is_backlogged() && !last->log().gate().is_blocked()) {
+        last->log().gate().when_open(x_life.guard([this] { pump_at(x_reconnects.until()); }));
+        return true;
     }
-    log.gate().when_open(x_life.guard([this] { pump_at(x_reconnects.until()); }));
-    return true;
+    const auto awaited = std::ranges::find_if(x_listed, [this](const Entry* entry) {
+        return entry->second.pace.awaited_until() > x_runtime.loop.now();
+    });
+    if (awaited != x_listed.end()) {
+        pump_at((*awaited)->second.pace.awaited_until());
+    }
+    return awaited != x_listed.end();
 }
 
-bool Fetcher::review(Instant& next) {
+void Fetcher::review() {
+    x_last_appended = nullptr;
+    x_synced.clear();
     // Otherwise partitions join after an answer, so that they do not pile up without a connection.
     if (x_session.wants_nothing()) {
         list_due(x_runtime.loop.now());
@@ -167,25 +180,6 @@ bool Fetcher::review(Instant& next) {
     for (std::size_t left = x_listed.size(); left > 0; --left) {
         Entry& entry = *x_listed.front();
         Partition* partition = followed_partition(entry);
-        // The leader of a mirror takes the next fetch for the proof that a cut is durable.
-        if (partition != nullptr && partition->log().config().mirror == log::MirrorRole::closed &&
-            partition->log().durability().is_syncing()) {
-            pump_at(x_runtime.loop.now() + 10ms);
-            return false;
-        }
-        if (partition != nullptr && !partition->is_stored()) {
-            if (!may_run_ahead(entry.second, *partition)) {
-                x_storing = &entry;
-                partition->store_soon();
-                return false;
-            }
-            // The request must not wait at the leader, because the next one reports the sync.
-            next = x_runtime.loop.now();
-        }
-        if (partition != nullptr && waits_for_room(entry.second, partition->log())) {
-            x_storing = &entry;
-            return false;
-        }
         x_listed.pop_front();
         entry.second.is_listed = false;
         if (partition == nullptr) {
@@ -195,26 +189,31 @@ bool Fetcher::review(Instant& next) {
             want(entry, *partition);
         }
     }
-    if (!x_postponed.empty()) {
-        next = std::min(next, x_postponed.begin()->first);
+}
+
+bool Fetcher::may_report(const Followed& followed) const {
+    return x_leader_takes_reports && followed.has_leader_start;
+}
+
+bool Fetcher::takes_records(Followed& followed, Partition& partition) const {
+    log::PartitionLog& log = partition.log();
+    if (!partition.is_stored() && !log.durability().is_syncing()) {
+        partition.store_soon();
     }
-    return true;
+    followed.awaits_log = followed.awaits_log && !log.gate().prepare();
+    return !followed.awaits_log && !is_cut_unfinished(log) && !log.gate().is_paused() &&
+           (partition.is_stored() || may_report(followed)) && !log.gate().has_used_its_share();
 }
 
 // Puts the partition into the next request, or leaves it out and sees to its next review.
 void Fetcher::want(Entry& entry, Partition& partition) {
     auto& [id, followed] = entry;
     const Instant now = x_runtime.loop.now();
-    if ((partition.log().is_truncating() || partition.log().gate().is_paused()) &&
-        followed.core.ready_at() <= now) {
-        followed.core.failed(now);  // the other partitions go on, and this one pauses
-    }
     // In sync with the leader nobody is throttled.
     const bool is_held = followed.is_behind && x_options.throttle.holds(id, now);
-    followed.awaits_log = followed.awaits_log && !partition.log().gate().prepare();
-    const Instant ready_at = is_held               ? now + kThrottledFor
-                             : followed.awaits_log ? now + kPreparationPause
-                                                   : followed.core.ready_at();
+    const Instant ready_at =
+        std::max(is_held ? now + kThrottledFor : followed.core.ready_at(),
+                 followed.pace.ready_at(takes_records(followed, partition), now));
     if (ready_at > now) {
         postpone(entry, ready_at);
     } else if (followed.asks_range || followed.is_behind || followed.refused_bytes > 0 ||
@@ -223,6 +222,7 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     }
     if (ready_at > now || followed.asks_range) {
         x_session.want(id, std::nullopt);
+        x_synced.push_back(&entry);
         return;
     }
     const log::PartitionLog& log = partition.log();
@@ -233,18 +233,12 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     }
     followed.offset = log.log_end_offset();
     followed.leader_epoch = partition.leadership().leader_epoch;
-    LeaderSession::Wanted wanted;
-    wanted.topic_id = log.topic_id().value_or(kafka::Uuid{});
-    wanted.position.partition = id.partition.value();
-    wanted.position.current_leader_epoch = followed.leader_epoch;
-    wanted.position.fetch_offset = followed.offset;
-    wanted.position.stored_offset = partition.is_stored() ? -1 : partition.stored_end();
-    wanted.position.last_fetched_epoch = log.epochs().latest();
+    followed.told_stored = partition.stored_end();
+    LeaderSession::Wanted wanted = position_of(partition);
     if (const auto& cut = followed.core.probed()) {
         wanted.position.fetch_offset = std::max(cut->end, cut->leader_start);
         wanted.position.last_fetched_epoch = cut->shared_epoch;
     }
-    wanted.position.log_start_offset = log.log_start_offset();
     if (followed.refused_bytes > 0 &&
         log.gate().space()->check(space_use_of(partition, x_options.broker_id),
                                   followed.refused_bytes)) {
@@ -255,24 +249,51 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     x_session.want(id, wanted);
 }
 
-void Fetcher::ask(Instant next) {
-    const FetchLimits& limits = x_options.limits;
+// Acknowledges the syncs that no fetch has told of. A fetch may be waiting at the leader meanwhile.
+void Fetcher::report() {
+    LeaderSession news;
+    for (Entry* entry : x_synced) {
+        const Partition* partition = followed_partition(*entry);
+        if (partition != nullptr && may_report(entry->second) &&
+            partition->stored_end() > entry->second.told_stored &&
+            !is_cut_unfinished(partition->log())) {
+            entry->second.told_stored = partition->stored_end();
+            news.want(entry->first, position_of(*partition));
+        }
+    }
+    x_synced.clear();
+    if (!news.wants_nothing() && x_client != nullptr && x_client->connected()) {
+        kafka::FetchRequest request{.is_report = true};
+        const std::int16_t version = fill(request, news);
+        x_client->send_raw({.key = kafka::ApiKey::fetch,
+                            .versions = {version, version},
+                            .answered = false,
+                            .encode = std::bind_front(&kafka::FetchRequest::encode, request),
+                            .then = [](const auto&) {}});
+    }
+}
+
+std::int16_t Fetcher::fill(kafka::FetchRequest& request, LeaderSession& session) const {
     std::int16_t version = version_for(kafka::ApiKey::fetch, x_options.protocol.fetch);
-    if (!x_session.has_ids()) {
+    if (!session.has_ids()) {
         version = std::min(version, kFetchByNameMax);
     }
-    kafka::FetchRequest request;
     if (version >= kReplicaStateFrom) {
         request.replica_state = {x_options.broker_id, x_options.broker_epoch()};
     } else {
         request.replica_id = x_options.broker_id;
     }
+    session.ask(version > kFetchByNameMax, request);
+    return version;
+}
+
+void Fetcher::ask(Instant next) {
+    const FetchLimits& limits = x_options.limits;
+    kafka::FetchRequest request{.min_bytes = limits.bytes_min, .max_bytes = limits.bytes_max};
     // Whoever has to pause is asked for when it is over.
     request.max_wait_ms = static_cast<std::int32_t>(
         to_millis(std::clamp(next - x_runtime.loop.now(), Duration{1ms}, limits.wait_max)));
-    request.min_bytes = limits.bytes_min;
-    request.max_bytes = limits.bytes_max;
-    x_session.ask(version > kFetchByNameMax, request);
+    const std::int16_t version = fill(request, x_session);
     x_busy = true;
     x_client->send<kafka::FetchRequest>(
         std::move(request), version,
@@ -280,14 +301,22 @@ void Fetcher::ask(Instant next) {
 }
 
 void Fetcher::pump() {
-    x_storing = nullptr;
-    if (x_busy) {
+    const Instant now = x_runtime.loop.now();
+    for (Entry* entry : x_synced) {
+        if (const Partition* synced = followed_partition(*entry)) {
+            entry->second.pace.stored(synced->stored_end(), synced->log().log_end_offset(), now);
+        }
+    }
+    const bool fetches = !x_busy && !awaits_disk();
+    if (fetches) {
+        review();
+    }
+    report();
+    if (!fetches || x_followed.empty()) {
         return;
     }
-    Instant next = x_runtime.loop.now() + x_options.limits.wait_max;
-    if (!review(next) || x_followed.empty()) {
-        return;
-    }
+    const Instant next =
+        x_postponed.empty() ? now + x_options.limits.wait_max : x_postponed.begin()->first;
     if (x_session.wants_nothing()) {
         pump_at(next);
         return;
@@ -316,7 +345,7 @@ void Fetcher::pump() {
 
 // What a request says depends on its version, so the leader's versions are known first.
 void Fetcher::greet() {
-    x_leader_has_more = false;
+    x_leader_takes_reports = false;
     x_busy = true;
     x_client->send<kafka::ApiVersionsRequest>(
         {.client_software_name = "millrace",
@@ -343,7 +372,7 @@ std::int16_t Fetcher::version_for(kafka::ApiKey key, std::int16_t dictated) cons
 
 void Fetcher::answered(const Result<kafka::FetchResponse>& response) {
     x_busy = false;
-    x_leader_has_more = response && response->has_more;
+    x_leader_takes_reports |= response && response->takes_reports;
     if (response && !x_session.answered(*response)) {
         pump();
         return;
@@ -451,8 +480,16 @@ void Fetcher::append(Entry& entry, Partition& partition,
     refused_bytes > 0 ? entry.second.core.failed(x_runtime.loop.now())
                       : entry.second.core.appended();
     entry.second.is_behind = answer.high_watermark > partition.log().log_end_offset();
-    entry.second.has_backlog =
-        entry.second.is_behind || std::ssize(records) > x_options.limits.partition_max / 2;
+    if (!records.empty()) {
+        x_last_appended = &entry;
+        // Beside the sync of many bytes a report costs little, and the network must not be idle.
+        if (!x_leader_takes_reports || std::ssize(records) < x_options.limits.partition_max / 4) {
+            const Duration wait =
+                x_leader_takes_reports ? kSyncWaitMax : kSyncWaitMaxWithoutReports;
+            entry.second.pace.appended(partition.log().log_end_offset(),
+                                       x_runtime.loop.now() + wait);
+        }
+    }
     x_options.throttle.record(entry.first, records.size(), x_runtime.loop.now());
     // What the leader has deleted goes here too, as far as it is committed.
     const std::int64_t start = std::min(answer.log_start_offset, partition.high_watermark());
@@ -511,49 +548,24 @@ void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Followe
         tail = std::make_unique<DivergentTail>(partition, x_replicas);
     }
     if (const auto new_end = tail->permit(cut, x_options.inquire, entry.second.core)) {
-        truncate(entry, partition.log(), *new_end);
+        truncate(partition, *new_end);
     }
 }
 
-void Fetcher::truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end) {
-    // The cut of a mirror is no loss, but compaction may have removed values that only the records
-    // behind it supersede. The leader has them, or gets them again from the source.
-    if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
-        log.cleaned_to().value_or(0) > new_end) {
-        new_end = std::min(new_end, log.log_start_offset());
-    }
-    const auto report = [sink = x_replicas.surroundings().events, id = entry.first,
-                         leader = x_options.leader_id, new_end, end = log.log_end_offset()] {
-        // A former leader that wrote nothing only forgets its epoch.
-        if (new_end < end) {
-            sink.emit({kReplicaTruncated, events::of_partition(id), "the replica is truncated",
-                       fmt::format("offsets {} to {}", new_end, end - 1),
-                       fmt::format("its leader, broker {}, lacks these records", leader)});
+void Fetcher::truncate(Partition& partition, std::int64_t new_end) {
+    const auto finish = [this, id = partition.id()](const Status& cut) {
+        const auto followed = x_followed.find(id);
+        Partition* held = followed == x_followed.end() ? nullptr : x_replicas.find(id);
+        if (held != nullptr && !cut && cut.error().code != Errc::conflict) {
+            // A cut at damage waits for the repair; a disk error takes the directory offline.
+            followed->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
+        } else if (held != nullptr && cut && held->log().config().mirror != log::MirrorRole::none &&
+                   held->log().first_reopened_offset()) {
+            // A mirror is copied again if the cut takes a commit marker, which is known only now.
+            truncate(*held, held->log().log_start_offset());
         }
     };
-    // A cut at damage waits for the repair; a disk error takes the directory offline.
-    auto pause = x_life.guard([this, id = entry.first] {
-        if (const auto found = x_followed.find(id); found != x_followed.end()) {
-            found->second.core.failed(x_runtime.loop.now() + x_options.limits.pause_max);
-        }
-    });
-    // A mirror is also copied again if the cut takes a commit marker, which is known only afterwards.
-    auto check_transactions = x_life.guard([this, id = entry.first] {
-        const auto followed = x_followed.find(id);
-        Partition* partition = followed == x_followed.end() ? nullptr : x_replicas.find(id);
-        if (partition != nullptr && partition->log().config().mirror != log::MirrorRole::none &&
-            partition->log().first_reopened_offset()) {
-            truncate(*followed, partition->log(), partition->log().log_start_offset());
-        }
-    });
-    log.truncate_to(new_end, [report, pause, check_transactions](const Status& cut) mutable {
-        if (cut) {
-            report();
-            check_transactions();
-        } else if (cut.error().code != Errc::conflict) {
-            pause();
-        }
-    });
+    truncate_replica(partition, new_end, x_replicas.surroundings().events, x_life.guard(finish));
 }
 
 void Fetcher::ask_range(Entry& entry, bool with_local_start) {
@@ -581,9 +593,7 @@ void Fetcher::range_answered(const kafka::TopicPartition& id, std::int32_t leade
     } else {
         found->second.core.failed(now);
     }
-    if (!x_busy) {
-        pump_at(now);
-    }
+    pump_at(now);
 }
 
 }  // namespace millrace::broker::replica

@@ -1,6 +1,6 @@
 // Fetches a group of partitions from their leader over one connection (Kafka's ReplicaFetcherThread), one request at a time.
-// A leader takes the fetch offset as an acknowledgement, so the next request normally waits until the last response is stored.
-// When a Millrace leader says that it has more records, the fetcher runs ahead by one response and reports the stored end separately.
+// A Java leader takes the fetch offset as an acknowledgement, so a partition is fetched from it only when it is stored.
+// A Millrace leader is told the stored end separately: in each fetch, and in a report if a sync ends between two fetches.
 #pragma once
 
 #include <deque>
@@ -9,7 +9,9 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
+#include "broker/replica/disk_pace.h"
 #include "broker/replica/divergent_tail.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/leader_session.h"
@@ -60,6 +62,8 @@ class Fetcher {
  private:
     struct Followed {
         Follower core;
+        DiskPace pace = {};
+        std::int64_t told_stored = -1;  // the stored end that the leader knows
         // What the request under way asks for.
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
@@ -69,7 +73,6 @@ class Fetcher {
         bool is_released = false;
         bool awaits_log = false;        // until AppendGate::prepare is true
         bool is_behind = true;          // the leader has committed more
-        bool has_backlog = false;       // it is behind, or its last response was nearly full
         bool is_listed = false;         // in x_listed
         std::size_t refused_bytes = 0;  // of the records for which the disk had no room
         Instant postponed_until = {};   // its valid entry in x_postponed
@@ -83,11 +86,15 @@ class Fetcher {
     // Lists the entry again at that time, or later if many are due.
     void postpone(Entry& entry, Instant until);
     void list_due(Instant now);
-    // Tells the session what is wanted of the listed partitions. False when one is still being stored.
-    bool review(Instant& next);
-    bool may_run_ahead(const Followed& followed, const Partition& partition) const;
-    bool waits_for_room(const Followed& followed, log::PartitionLog& log);
+    bool awaits_disk();
+    // Tells the session what is wanted of the listed partitions.
+    void review();
+    bool may_report(const Followed& followed) const;
+    bool takes_records(Followed& followed, Partition& partition) const;
     void want(Entry& entry, Partition& partition);
+    void report();
+    // Completes a request for the partitions of the session, and returns its version.
+    std::int16_t fill(kafka::FetchRequest& request, LeaderSession& session) const;
     void greet();
     std::int16_t version_for(kafka::ApiKey key, std::int16_t dictated) const;
     void ask(Instant next);
@@ -103,7 +110,7 @@ class Fetcher {
                            std::int64_t start) const;
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
     void cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut);
-    void truncate(const Entry& entry, log::PartitionLog& log, std::int64_t new_end);
+    void truncate(Partition& partition, std::int64_t new_end);
     void ask_range(Entry& entry, bool with_local_start);
     void range_answered(const kafka::TopicPartition& id, std::int32_t leader_epoch,
                         const std::optional<Follower::Range>& range);
@@ -115,15 +122,17 @@ class Fetcher {
     std::map<kafka::TopicPartition, Followed> x_followed;
     // Partitions that may have changed since the last request. A request costs nothing for others.
     std::deque<Entry*> x_listed;
+    // Partitions that may have stored more than the leader knows. Each pump empties it.
+    std::vector<Entry*> x_synced;
     // Partitions outside the session: new ones, and those that pause.
     std::set<std::pair<Instant, kafka::TopicPartition>> x_postponed;
     LeaderSession x_session;
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
     bool x_is_leader_kafka = false;
-    bool x_leader_has_more = false;  // according to the last response on this connection
+    bool x_leader_takes_reports = false;  // it has said so on this connection
     Backoff x_reconnects;
-    const Entry* x_storing = nullptr;  // the next request waits for it
+    const Entry* x_last_appended = nullptr;  // since the last request
     runtime::TimerId x_timer = runtime::TimerId::none;
     runtime::Life x_life;
 };

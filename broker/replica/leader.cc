@@ -94,16 +94,18 @@ void Leader::fetched(std::int32_t id, std::int64_t offset, std::int64_t log_end,
         return;
     }
     Follower& follower = found->second;
-    received = std::max(received, offset);
-    if (received >= log_end) {
+    if (offset >= log_end) {
         follower.caught_up = now;
-    } else if (follower.leader_end_then >= 0 && received >= follower.leader_end_then) {
-        follower.caught_up = std::max(follower.caught_up.value_or(Instant{}), follower.last_fetch);
+    } else if (follower.goal >= 0 && offset >= follower.goal) {
+        follower.caught_up = std::max(follower.caught_up.value_or(Instant{}), follower.goal_set_at);
+    }
+    if (const bool syncs_goal = offset < follower.goal && received >= follower.goal; !syncs_goal) {
+        follower.goal = log_end;
+        follower.goal_set_at = now;
     }
     follower.log_end = offset;
     follower.log_start = log_start;
     follower.last_fetch = now;
-    follower.leader_end_then = log_end;
     const bool is_refused = x_refused_at && now - *x_refused_at < kRefusedFor;
     if (!x_proposed && !is_refused && !contains(x_isr, id) && offset >= x_high_watermark &&
         offset >= x_epoch_start) {

@@ -57,7 +57,7 @@ class Leader {
     // Records below this offset are stored here as well as an acknowledgement promises.
     void stored(std::int64_t end);
     // A follower asks for this offset: it has stored all below, from log_start on. log_end: of the leader, now.
-    // A follower that runs ahead of its disk has received more, which counts for its lag.
+    // A follower that runs ahead of its disk has received more. That ends its lag only once it is stored.
     void fetched(std::int32_t follower, std::int64_t offset, std::int64_t log_end, Instant now,
                  std::int64_t log_start = 0, std::int64_t received = -1);
 
@@ -94,7 +94,8 @@ class Leader {
         // When it last had all that the leader had then.
         std::optional<Instant> caught_up;
         Instant last_fetch{};
-        std::int64_t leader_end_then = -1;
+        std::int64_t goal = -1;  // the leader's log end at an earlier fetch
+        Instant goal_set_at{};
     };
     struct Waiting {
         std::int64_t end = 0;

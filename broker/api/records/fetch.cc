@@ -355,6 +355,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 void handle_fetch(Services& services, FetchRequest request, Call<FetchRequest> call) {
     if (follower_of(request, call.version()) >= 0) {
         call.exempt_from_request_quota();
+        if (request.is_report) {
+            FetchReader(services, request, call, nullptr).read_all();
+            call.respond_nothing();
+            return;
+        }
     }
     replica::FetchSessions::Use session = services.fetch_sessions.open(
         request, call.version(), services.loop.now(),

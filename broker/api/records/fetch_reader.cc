@@ -117,7 +117,7 @@ FetchAttempt FetchReader::read_all() {
             attempt.at_end.push_back(nullptr);
             PartitionResponse& answer = answers.partitions.emplace_back();
             replica::Partition* partition = admit(topic, asked, attempt, answer);
-            if (partition == nullptr) {
+            if (partition == nullptr || x_request.is_report) {
                 continue;
             }
             const std::uint64_t before = attempt.bytes;
@@ -267,7 +267,9 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
         const std::int64_t stored = asked.stored_offset < 0
                                         ? asked.fetch_offset
                                         : std::min(asked.stored_offset, asked.fetch_offset);
-        served.partition->fetched(x_follower, stored, asked.log_start_offset, asked.fetch_offset);
+        // A report may have crossed a response, so it does not tell what the follower has received.
+        served.partition->fetched(x_follower, stored, asked.log_start_offset,
+                                  x_request.is_report ? log::kNoLimit : asked.fetch_offset);
     }
     if (may_read_followers()) {
         answer.preferred_read_replica =
@@ -441,9 +443,8 @@ void FetchReader::read_records(replica::Partition& partition, const AskedPartiti
     if (records->size == 0) {
         return;
     }
-    const bool has_more = records->end_offset < request->range.upper_bound;
-    attempt.is_final |= has_more;
-    attempt.response.has_more |= is_follower() && has_more;
+    attempt.is_final |= records->end_offset < request->range.upper_bound;
+    attempt.response.takes_reports = is_follower();
     if (request->with_aborted) {
         answer.aborted_transactions.emplace();
         for (const log::AbortedTransaction& transaction : records->aborted) {

@@ -80,13 +80,20 @@ TEST_CASE("a follower that runs ahead acknowledges only what it has stored") {
     request.replica_id = 2;
     auto& asked = request.topics[0].partitions[0];
     asked.partition_max_bytes = 1;
-    REQUIRE(world.ask(request, 12)->has_more);
-    REQUIRE_FALSE(world.ask(request, 11)->has_more);
+    REQUIRE(world.ask(request, 12)->takes_reports);
+    REQUIRE_FALSE(world.ask(request, 11)->takes_reports);
     asked.fetch_offset = 2;
     asked.stored_offset = 1;
     const auto response = world.ask(request, 12);
-    REQUIRE_FALSE(response->has_more);
     REQUIRE(response->topics.at(0).partitions.at(0).high_watermark == 1);
+
+    request.is_report = true;
+    asked.stored_offset = 2;
+    asked.fetch_offset = 3;
+    asked.current_leader_epoch = GENERATE(0, 1);
+    REQUIRE_FALSE(world.ask(request, 12));
+    REQUIRE(world.replicas->find("t", 0)->high_watermark() ==
+            (asked.current_leader_epoch == 0 ? 2 : 1));
 }
 
 TEST_CASE("a fetch whose client has gone waits no longer") {

@@ -32,6 +32,10 @@ struct World : LoneBroker {
         leader.on<kafka::FetchRequest>(
             [this](const kafka::FetchRequest& request,
                    const auto& from) -> std::optional<kafka::FetchResponse> {
+                if (request.is_report) {
+                    reports.push_back(request.topics.at(0).partitions.at(0));
+                    return std::nullopt;
+                }
                 asked.push_back(request);
                 versions.push_back(from.header.version);
                 return asked.size() <= answers.size() ? std::optional(answers[asked.size() - 1])
@@ -72,6 +76,7 @@ struct World : LoneBroker {
     runtime::Runtime with_leader{loop, leader, files, disk};
     std::vector<kafka::FetchResponse> answers;
     std::vector<kafka::FetchRequest> asked;
+    std::vector<kafka::FetchRequest::Topic::Partition> reports;
     std::vector<std::int16_t> versions;
     std::optional<replica::Fetcher> fetcher;
 };
@@ -85,6 +90,38 @@ Bytes batch_at(std::int64_t offset, std::int32_t epoch, int count) {
     }
     return builder.build();
 }
+
+// It follows two partitions, of which the first gets a batch with each response. The disk works
+// only when the test says so.
+struct SlowWorld : World {
+    SlowWorld(int responses, std::size_t value_bytes, bool takes_reports) : World(17) {
+        const Bytes value(value_bytes);
+        for (std::int64_t offset = 0; offset < responses; ++offset) {
+            kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset),
+                                               .partition_leader_epoch = kafka::LeaderEpoch(3)});
+            builder.add({.timestamp = 1000, .key = {}, .value = value, .headers = {}});
+            answers.push_back(answer(0, batches.emplace_back(builder.build())));
+            answers.back().takes_reports = takes_reports;
+        }
+        replica::Partition& other = **replicas->obtain({"t", kafka::PartitionId(1)}, id, true);
+        REQUIRE(other.apply(replicas->find("t", 0)->leadership()));
+        disk.run_until_idle();
+        fetcher->follow({"t", kafka::PartitionId(0)});
+        fetcher->follow(other.id());
+        loop.advance(1ms);
+    }
+
+    void sync() {
+        disk.run_until_idle();
+        loop.advance(1ms);
+    }
+    const auto& last_asked() const { return asked.back().topics.at(0).partitions.at(0); }
+    const auto& last_left_out() const {
+        return asked.back().forgotten_topics_data.at(0).partitions;
+    }
+
+    std::vector<Bytes> batches;
+};
 
 }  // namespace
 
@@ -165,34 +202,73 @@ TEST_CASE("a follower that had to drop an answer begins a new session") {
     REQUIRE(world.asked[2].topics.size() == 1);
 }
 
-TEST_CASE("a follower runs ahead of its disk by one response, and only if the leader has more") {
-    const bool has_more = GENERATE(false, true);
-    World world(17);
-    std::vector<Bytes> batches;
-    for (std::int64_t offset = 0; offset < 3; ++offset) {
-        kafka::RecordBatchBuilder builder({.partition_leader_epoch = kafka::LeaderEpoch(3)});
-        builder.add({.timestamp = 1000, .key = {}, .value = as_bytes("v"), .headers = {}});
-        batches.push_back(builder.build());
-        batches.back()[7] = static_cast<std::byte>(offset);
-        world.answers.push_back(world.answer(9, batches.back()));
-        world.answers.back().has_more = has_more;
-    }
-    const auto last_asked = [&] { return world.asked.back().topics.at(0).partitions.at(0); };
-    world.disk.run_until_idle();
-    world.fetcher->follow({"t", kafka::PartitionId(0)});
-    world.loop.advance(1ms);
-    REQUIRE(world.asked.size() == (has_more ? 2 : 1));
-    if (has_more) {
-        REQUIRE(last_asked().fetch_offset == 1);
-        REQUIRE(last_asked().stored_offset == 0);
-        REQUIRE(world.asked.back().max_wait_ms == 1);
-    }
-    for (int round = 0; round < 3; ++round) {
-        world.disk.run_until_idle();
-        world.loop.advance(1ms);
-    }
-    REQUIRE(last_asked().fetch_offset == 3);
-    REQUIRE((last_asked().stored_offset >= 0) == has_more);
+TEST_CASE("the next fetch acknowledges a quick sync, without any other request") {
+    SlowWorld world(1, 100, GENERATE(false, true));
+    REQUIRE(world.asked.size() == 1);
+    world.sync();
+    REQUIRE(world.asked.size() == 2);
+    REQUIRE(world.last_asked().fetch_offset == 1);
+    REQUIRE(world.last_asked().stored_offset == -1);
+    REQUIRE(world.reports.empty());
+}
+
+TEST_CASE("a follower fetches during a slow or large sync, and reports its end") {
+    const bool is_large = GENERATE(false, true);
+    SlowWorld world(3, is_large ? 300'000 : 100, true);
+    world.loop.advance(is_large ? 0ms : 10ms);
+    REQUIRE(world.asked.size() == 4);
+    REQUIRE(world.last_asked().fetch_offset == 3);
+    REQUIRE(world.last_asked().stored_offset == 0);
+    REQUIRE(world.asked.back().max_wait_ms == 500);
+    REQUIRE(world.reports.empty());
+    world.sync();
+    REQUIRE(world.asked.size() == 4);
+    REQUIRE_FALSE(world.reports.empty());
+    REQUIRE(world.reports.back().fetch_offset == 3);
+    REQUIRE(world.reports.back().stored_offset == -1);
+}
+
+TEST_CASE("a leader that takes no reports is asked only for the partitions that are stored") {
+    SlowWorld world(1, GENERATE(100UZ, 300'000UZ), false);
+    world.loop.advance(100ms);
+    REQUIRE(world.asked.size() == 2);
+    REQUIRE(world.asked.back().topics.empty());
+    REQUIRE(world.last_left_out() == std::vector{0});
+    world.sync();
+    REQUIRE(world.reports.empty());
+}
+
+TEST_CASE("a follower does not run ahead on a new connection, which may be to a Java broker") {
+    SlowWorld world(1, 300'000, true);
+    world.leader.hang_up();
+    world.loop.advance(1s);
+    REQUIRE(world.asked.size() == 3);
+    REQUIRE(world.asked.back().topics.at(0).partitions.size() == 1);
+    REQUIRE(world.last_asked().partition == 1);
+    world.sync();
+    REQUIRE(world.reports.empty());
+}
+
+TEST_CASE("a slow partition leaves the memory of its log directory to the others") {
+    SlowWorld world(2, 1'000'000, true);
+    REQUIRE(world.asked.size() == 3);
+    REQUIRE(world.last_left_out() == std::vector{0});
+    world.sync();
+    REQUIRE_FALSE(world.reports.empty());
+    REQUIRE(world.reports.back().fetch_offset == 2);
+}
+
+TEST_CASE("no fetch waits for a partition whose last sync was slow") {
+    const Instant start{.since_start = 1s};
+    replica::DiskPace pace;
+    pace.appended(1, start + 10ms);
+    REQUIRE(pace.awaited_until() == start + 10ms);
+    pace.stored(1, 1, start + 11ms);
+    pace.appended(2, start + 30ms);
+    REQUIRE(pace.awaited_until() < start);
+    pace.stored(2, 3, start + 21ms);
+    pace.appended(4, start + 40ms);
+    REQUIRE(pace.awaited_until() == start + 40ms);
 }
 
 TEST_CASE("a follower fetches no more while its log directory has too many unwritten bytes") {

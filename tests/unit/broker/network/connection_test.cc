@@ -155,6 +155,19 @@ TEST_CASE_METHOD(WiredClient, "a waiting fetch does not keep a half-closed conne
     REQUIRE(has_ended);
 }
 
+TEST_CASE_METHOD(WiredClient, "a follower's reports are read while its fetch waits") {
+    broker.lead("replicated", 1, {testing::kLoneBrokerId, 2});
+    kafka::FetchRequest request{.replica_id = 2, .max_wait_ms = 500, .min_bytes = 1};
+    request.topics.emplace_back().topic = "replicated";
+    request.topics.back().partitions.emplace_back();
+    for (std::int32_t i = 0; i < 100; ++i) {
+        request.is_report = i > 0;
+        wire->receive(kafka::request_frame({kafka::ApiKey::fetch, 12, i, "c"}, request));
+    }
+    REQUIRE(counters.requests == 100);
+    REQUIRE(wire->sent.empty());
+}
+
 TEST_CASE("everything is taken that a producer without acks sent before it closed") {
     testing::LoneBroker broker;
     broker.lead("t");
@@ -162,7 +175,7 @@ TEST_CASE("everything is taken that a producer without acks sent before it close
     runtime::EpollNetwork sockets(loop);
     const unsigned threads = GENERATE(0U, 2U);
     const auto network =
-        runtime::make_threaded_network(loop, sockets, [threads] { return threads; });
+        runtime::make_threaded_network(loop, sockets, [threads] { return threads; }, 0);
     TrafficCounters counters;
     std::unique_ptr<Connection> connection;
     bool has_ended = false;

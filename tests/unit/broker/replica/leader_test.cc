@@ -68,6 +68,16 @@ using Answers = std::vector<std::string>;
 
 }  // namespace
 
+TEST_CASE("a follower that fetches everything and stores nothing leaves the ISR") {
+    World world({1, 2}, {1, 2});
+    world.log_end = 5;
+    for (int second = 1; second <= 31; ++second) {
+        world.now = world.now + 1s;
+        world.leader.fetched(2, 0, world.log_end, world.now, 0, world.log_end);
+        REQUIRE(world.decide().has_value() == (second == 31));
+    }
+}
+
 TEST_CASE("a follower that runs ahead of its disk by one response stays in sync") {
     World world({1, 2}, {1, 2});
     for (world.log_end = 2; world.log_end < 50; ++world.log_end) {
