@@ -16,11 +16,13 @@ add_subdirectory(verify)
 add_subdirectory(console)
 add_subdirectory(registry)
 add_subdirectory(kube)
+add_subdirectory(status)
+add_subdirectory(kafka/verbs)
 add_subdirectory(launch)
 add_subdirectory(container)
 
 millrace_module(
-  LINK lib_base lib_runtime cli_frame cli_zk_connection cli_zk_shell cli_zk_files cli_kafka_records
+  LINK lib_base lib_runtime cli_frame cli_zk_connection cli_zk_shell cli_zk_files cli_kafka_records cli_kafka_verbs cli_status
     cli_kafka_admin cli_kafka_link cli_kafka_backup cli_verify cli_bucket cli_console cli_registry cli_kube cli_launch cli_container)
 millrace_binary(millrace LINK cli)
 

@@ -8,6 +8,7 @@
 #include "cli/frame/command.h"
 #include "cli/frame/input_file.h"
 #include "cli/kafka/connection/kafka_connection.h"
+#include "cli/kafka/connection/registry_options.h"
 #include "cli/zk/connection/zk_security.h"
 #include "console/console.h"
 #include "lib/base/ip_address.h"
@@ -22,7 +23,7 @@ constexpr Duration kCertificatePause = 30s;
 constexpr std::string_view kServiceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 constexpr std::array kConsoleOptions{
-    Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
+    Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
     Option{"command-config", "file", "The properties of an admin client, such as its login."},
     Option{
         "name", "text",
@@ -31,11 +32,8 @@ constexpr std::array kConsoleOptions{
            "The servers of the ensemble, to show it and its znodes."},
     Option{"zk-tls-config-file", "file",
            "The TLS properties for ZooKeeper, as for zookeeper-shell.sh."},
-    Option{"registry", "url,...",
-           "The schema registry, to show its schemas and to decode records."},
-    Option{
-        "registry-config", "file",
-        "The properties of a client of the registry, such as basic.auth.user.info and schema.registry.ssl.truststore.location."},
+    kRegistryOption,
+    kRegistryConfigOption,
     Option{"kubernetes-cluster", "namespace/name", "The KafkaCluster whose operator is shown."},
     Option{"kubernetes-api", "url", "The address of `kubectl proxy`; not needed in a pod."},
     kAllowChangesOption,
@@ -116,33 +114,6 @@ Result<console::OperatorOptions> operator_options(const Options& options) {
     return result;
 }
 
-Result<std::optional<registry::ClientSettings>> registry_settings(const Options& options,
-                                                                  const Config& kafka_properties) {
-    std::map<std::string, ConfigValue, std::less<>> values;
-    const auto file = options.text("registry-config");
-    if (file) {
-        values = TRY(unchecked_properties(*file)).values();
-    }
-    if (const auto url = options.text("registry")) {
-        values["schema.registry.url"].text = *url;
-    }
-    // The client uses the Kafka login only with basic.auth.credentials.source=SASL_INHERIT.
-    if (const auto login = kafka_properties.values().find("sasl.jaas.config");
-        login != kafka_properties.values().end()) {
-        values.insert(*login);
-    }
-    const auto find = [&values](std::string_view key) {
-        const auto found = values.find(key);
-        return found == values.end() ? std::nullopt : std::optional(found->second.text);
-    };
-    auto settings = TRY(registry::read_client_settings(find, *runtime::make_posix_file_system()));
-    if (!settings && (file || options.has("registry"))) {
-        return fail(Errc::invalid_argument,
-                    "the registry has no URL; give --registry, such as http://localhost:8081");
-    }
-    return settings;
-}
-
 Result<console::Options> console_options(const Options& options) {
     console::Options result{
         .name = options.text_or("name", options.text_or("kubernetes-cluster", "")),
@@ -156,7 +127,7 @@ Result<console::Options> console_options(const Options& options) {
     if (result.kafka.connection.client_id == kafka::ClientOptions().client_id) {
         result.kafka.connection.client_id = "millrace-console";
     }
-    result.registry = TRY(registry_settings(options, properties));
+    result.registry = TRY(registry_of(options, properties));
     if (const auto servers = options.text("zookeeper")) {
         result.zookeeper = {.servers = TRY(zk::ConnectString::parse(*servers))};
     }

@@ -1,1 +1,1 @@
-millrace_module(LINK lib_base lib_runtime lib_zk lib_kafka lib_kafka_client)
+millrace_module(LINK lib_base lib_java lib_runtime lib_zk lib_kafka lib_kafka_client)

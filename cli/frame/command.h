@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <expected>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,12 @@ struct Invocation {
     std::string program;             // as the user called it, "kafka-topics.sh"
     std::vector<std::string> words;  // what followed
     std::string bin_directory;       // where the real binary lies, without a slash at the end
+    // It was called by a name of Millrace's own, and so needs no --bootstrap-server.
+    bool is_short = false;
+    // The options, separated by commas, that stand in for --bootstrap-server.
+    std::string_view without_cluster = {};
+    // If it is set, read_options only passes it the usage, and the command ends.
+    std::function<void(const Usage&)> take_usage = {};
 };
 
 // A command returns its exit code, or an error that is then reported as `failure` does.
@@ -70,13 +77,17 @@ Result<int> dev(const Invocation& invocation);
 Result<int> web_console(const Invocation& invocation);
 Result<int> schema_registry(const Invocation& invocation);
 int local_up(const Invocation& invocation);
-Result<int> local_status(const Invocation& invocation);
 Result<int> local_down(const Invocation& invocation);
 Result<int> kubectl_plugin(const Invocation& invocation);
+Result<int> produce_records(const Invocation& invocation);
+Result<int> consume_records(const Invocation& invocation);
+Result<int> cluster_status(const Invocation& invocation);
+Result<int> cluster_events(const Invocation& invocation);
+Result<int> support_bundle(const Invocation& invocation);
 int import_resources(const Invocation& invocation);
 
-// Parses the words. For --help, --version and a wrong line everything is printed, and the exit code comes back.
-std::expected<Options, int> read_options(const Usage& usage, const Invocation& invocation);
+// Parses the words, and resolves the cluster of a short command. For --help, --version and a wrong line everything is printed, and the exit code comes back.
+std::expected<Options, int> read_options(Usage usage, const Invocation& invocation);
 
 // Prints the message and where help is found; returns exit_usage.
 int usage_error(const Invocation& invocation, std::string_view message);
@@ -86,6 +97,9 @@ int misuse_error(const Invocation& invocation, std::string_view message);
 int refusal(const Invocation& invocation, const Error& error);
 // Prints "program: message"; returns exit_failed.
 int failure(const Invocation& invocation, std::string_view message);
+
+// Reads a line of standard input, without its end. Returns nothing at the end of the input.
+std::optional<std::string> read_answer();
 
 // Prints to standard output and flushes it, for text that the user must see before a wait.
 template <class... Arguments>

@@ -9,6 +9,7 @@
 #include "lib/base/collections.h"
 #include "lib/base/config.h"
 #include "lib/base/text.h"
+#include "lib/base/unicode.h"
 
 namespace millrace::cli {
 namespace {
@@ -16,6 +17,24 @@ namespace {
 constexpr std::array kStandardOptions{
     Option{.name = "help", .value = "", .doc = "Print this text."},
     Option{.name = "version", .value = "", .doc = "Print the version."},
+};
+constexpr std::array kClusterOptions{
+    lettered(
+        'b',
+        {"bootstrap-server", "host:port,...",
+         "The brokers; default MILLRACE_BOOTSTRAP_SERVER, the current profile, or localhost:9092."}),
+    other_spelling("brokers", "bootstrap-server"),
+    Option{"profile", "profile", "Use this profile, and not MILLRACE_PROFILE or the current one."},
+};
+constexpr std::array kPropertyOptions{
+    lettered('F', {"command-config", "file", "Client properties, in place of the profile's."}),
+    lettered('X', {"config-opt", "key=value", "A client property, as Java, kcat or rpk names it.",
+                   true}),
+};
+constexpr std::array kOutputOptions{
+    lettered('J', {"json", "", "Print JSON, in which null means unknown."}),
+    Option{"format", "text|json", "The format of the output."},
+    lettered('h', kStandardOptions[0]),
 };
 constexpr std::size_t kHelpColumn = 34;
 constexpr std::size_t kHelpWidth = 100;
@@ -55,19 +74,19 @@ std::string wrapped(std::string_view text, std::size_t column) {
     return out;
 }
 
-// The options of the usage, in which each other spelling has the properties of its original.
-std::vector<Option> options_of(const Usage& usage) {
-    std::vector<Option> options(usage.options.begin(), usage.options.end());
-    for (Option& option : options) {
-        if (!option.same_as.empty()) {
-            const auto original = std::ranges::find(usage.options, option.same_as, &Option::name);
-            CHECK(original != usage.options.end(), "another spelling needs its original");
-            option.value = original->value;
-            option.repeatable = original->repeatable;
+// The names and letters that the command has already keep their meaning.
+void add_options(std::vector<Option>& options, std::span<const Option> more) {
+    for (Option option : more) {
+        if (find_by(options, option.letter, &Option::letter) != nullptr) {
+            option.letter = 0;
+        }
+        Option* const own = find_by(options, option.name, &Option::name);
+        if (own == nullptr) {
+            options.push_back(option);
+        } else if (own->letter == 0) {
+            own->letter = option.letter;
         }
     }
-    options.insert(options.end(), kStandardOptions.begin(), kStandardOptions.end());
-    return options;
 }
 
 std::string option_row(const Option& option) {
@@ -91,6 +110,47 @@ std::string option_row(const Option& option) {
 
 }  // namespace
 
+std::vector<Option> options_of(const Usage& usage) {
+    std::vector<Option> options(usage.options.begin(), usage.options.end());
+    const bool connects = usage.is_everyday && usage.without_cluster != "*";
+    if (connects || usage.takes_profile) {
+        add_options(options, kClusterOptions);
+    }
+    if (connects) {
+        add_options(options, kPropertyOptions);
+    }
+    if (usage.is_everyday) {
+        add_options(options, kOutputOptions);
+    }
+    add_options(options, kStandardOptions);
+    for (Option& option : options) {
+        if (!option.same_as.empty()) {
+            const Option* const original = find_by(options, option.same_as, &Option::name);
+            CHECK(original != nullptr, "another spelling needs its original");
+            option.value = original->value;
+            option.repeatable = original->repeatable;
+        }
+    }
+    return options;
+}
+
+std::string_view original_name(const Usage& usage, std::string_view name) {
+    const Option* const option = find_by(usage.options, name, &Option::name);
+    return option == nullptr || option->same_as.empty() ? name : option->same_as;
+}
+
+std::string suggestion(std::string_view name, std::span<const std::string> known) {
+    auto nearest = nearest_name(name, to_vector<std::string_view>(known));
+    // Swapped letters and capitals are too large a change for a short name to count as near.
+    const auto swapped = std::ranges::find_if(known, [name](std::string_view other) {
+        return std::ranges::is_permutation(lower_case(other), lower_case(name));
+    });
+    if (!nearest && swapped != known.end()) {
+        nearest = *swapped;
+    }
+    return nearest ? fmt::format("; did you mean {}?", unicode::visible(*nearest)) : "";
+}
+
 int strip_dashes(std::string_view& word) {
     int count = 0;
     for (bool found = true; found;) {
@@ -112,6 +172,7 @@ class OptionParser {
         : x_usage(usage), x_words(words), x_known(options_of(usage)) {}
 
     Result<Options> run() {
+        x_options.x_is_everyday = x_usage.is_everyday;
         while (x_next < x_words.size()) {
             const std::string& word = x_words[x_next++];
             std::string_view name = word;
@@ -151,8 +212,8 @@ class OptionParser {
             })) {
             return nullptr;
         }
-        const Option* const lettered = of_letter(word.front());
-        const Option* const option = lettered != nullptr ? lettered : exact(word.substr(0, 1));
+        const Option* const by_letter = of_letter(word.front());
+        const Option* const option = by_letter != nullptr ? by_letter : exact(word.substr(0, 1));
         return option == nullptr || option->value.empty() ? nullptr : option;
     }
 
@@ -220,6 +281,9 @@ class OptionParser {
         if (const Option* const option = exact(name)) {
             return option;
         }
+        if (x_usage.is_everyday && name.size() == 1 && of_letter(name[0]) != nullptr) {
+            return of_letter(name[0]);  // as in -p=6
+        }
         std::vector<std::string_view> begun;
         std::vector<std::string_view> names;
         for (const Option& option : x_known) {
@@ -230,16 +294,16 @@ class OptionParser {
         }
         // An abbreviation that was unique before a spelling was added stays so.
         const auto is_added = [this](std::string_view full) {
-            return !exact(full)->same_as.empty();
+            return !exact(full)->same_as.empty() || full == "profile";
         };
         if (!std::ranges::all_of(begun, is_added)) {
             std::erase_if(begun, is_added);
         }
-        if (begun.size() == 1) {
+        if (begun.size() == 1 && !x_usage.is_everyday) {
             return exact(begun.front());
         }
         std::string message = fmt::format("{} is not a recognized option", name);
-        if (begun.size() > 1) {
+        if (!begun.empty()) {
             message += fmt::format("; it may mean --{}", fmt::join(begun, " or --"));
         } else if (const auto nearest = nearest_name(name, names)) {
             message += fmt::format("; did you mean --{}?", *nearest);
@@ -268,6 +332,17 @@ std::optional<std::string> Options::text(std::string_view name) const {
 
 std::string Options::text_or(std::string_view name, std::string_view otherwise) const {
     return text(name).value_or(std::string(otherwise));
+}
+
+void Options::set(std::string_view name, std::vector<std::string> values) {
+    x_values[std::string(name)] = std::move(values);
+}
+
+void Options::offer_cluster(std::string_view brokers, std::string_view origin) {
+    if (!has("bootstrap-server")) {
+        set("bootstrap-server", {std::string(brokers)});
+        x_cluster_origin = origin;
+    }
 }
 
 std::string Options::spelling(std::string_view name) const {

@@ -34,6 +34,11 @@ constexpr Option other_spelling(std::string_view name, std::string_view of) {
     return {.name = name, .same_as = of};
 }
 
+constexpr Option lettered(char letter, Option option) {
+    option.letter = letter;
+    return option;
+}
+
 // What a command takes. Texts and options live as long as the process.
 struct Usage {
     std::string_view program;
@@ -43,7 +48,16 @@ struct Usage {
     std::string_view examples;
     // The exit code for values and combinations that are wrong: 1 where the Java tool has it.
     int misuse = 2;
+    // An everyday command gets the options of a connection and --json, and takes no abbreviations.
+    bool is_everyday = false;
+    // Options, separated by commas, with which the command needs no cluster; "*": it never does.
+    std::string_view without_cluster = {};
+    // It was called by a short name, so it also takes -b and --profile. read_options sets this.
+    bool takes_profile = false;
 };
+
+// The origin of the cluster if nothing has named one.
+inline constexpr std::string_view kDefaultCluster = "the default";
 
 class Options {
  public:
@@ -62,6 +76,14 @@ class Options {
     // "--name", in the spelling that the user chose; for messages.
     std::string spelling(std::string_view name) const;
     const std::vector<std::string>& operands() const { return x_operands; }
+    bool is_everyday() const { return x_is_everyday; }
+
+    // As if the option had been typed with these values.
+    void set(std::string_view name, std::vector<std::string> values = {});
+    // Sets --bootstrap-server unless it is set.
+    void offer_cluster(std::string_view brokers, std::string_view origin);
+    // Such as "the profile prod" or kDefaultCluster. It is empty if the address was typed.
+    const std::string& cluster_origin() const { return x_cluster_origin; }
 
  private:
     friend class OptionParser;
@@ -69,7 +91,17 @@ class Options {
     std::map<std::string, std::vector<std::string>, std::less<>> x_values;
     std::map<std::string, std::string, std::less<>> x_spellings;
     std::vector<std::string> x_operands;
+    std::string x_cluster_origin;
+    bool x_is_everyday = false;
 };
+
+// All options that a command takes. Each other spelling has the properties of its original.
+std::vector<Option> options_of(const Usage& usage);
+// The name under which the command reads an option that may be another spelling.
+std::string_view original_name(const Usage& usage, std::string_view name);
+
+// "; did you mean orders?", or an empty string if no known name is near.
+std::string suggestion(std::string_view name, std::span<const std::string> known);
 
 // Takes the dashes off the front, long ones too; returns how many '-' they stand for.
 int strip_dashes(std::string_view& word);

@@ -21,7 +21,7 @@ namespace millrace::cli {
 namespace {
 
 constexpr std::array kRegistryOptions{
-    Option{"bootstrap-server", "host:port,...", "The brokers to connect to. Required."},
+    Option{"bootstrap-server", "host:port,...", "The brokers to connect to."},
     Option{"command-config", "file", "The properties of the registry's client, such as its login."},
     Option{"topic", "name", "The topic that holds the schemas; default _schemas."},
     Option{

@@ -228,16 +228,6 @@ std::string certificates_in(std::string_view pem) {
     return blocks;
 }
 
-std::string jaas_quoted(std::string_view value) {
-    std::string quoted = "\"";
-    for (const char c : value) {
-        const std::size_t special = std::string_view("\n\r\"\\").find(c);
-        quoted += special == std::string_view::npos ? std::string{c}
-                                                    : std::string{'\\', "nr\"\\"[special]};
-    }
-    return quoted + '"';
-}
-
 std::string password_jaas(std::string_view type, std::string_view user, std::string_view password) {
     return fmt::format("{} required username={} password={};", api::login_module_of(type),
                        jaas_quoted(user), jaas_quoted(password));

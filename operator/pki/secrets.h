@@ -1,6 +1,7 @@
 // Secrets: the operator's own from the cache, those of others from the API. Nothing here puts an entry into a message.
 #pragma once
 
+#include "lib/base/properties_writer.h"
 #include "operator/api/metadata_template.h"
 #include "operator/pki/certificates.h"
 #include "operator/pki/context.h"
@@ -70,8 +71,6 @@ Result<std::string> trusted_in(const Secrets& secrets, const std::string& name,
 
 // The PEM blocks of certificates, without any key or other text between them.
 std::string certificates_in(std::string_view pem);
-// The value of a JAAS option, in quotes.
-std::string jaas_quoted(std::string_view value);
 // The sasl.jaas.config of a client. type: one of api::is_password_login.
 std::string password_jaas(std::string_view type, std::string_view user, std::string_view password);
 

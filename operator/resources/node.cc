@@ -26,22 +26,6 @@ class Hash {
     std::uint64_t x_value = 0xcbf29ce484222325ULL;
 };
 
-// As java.util.Properties reads it back: blanks end a key and are dropped before a value, '#' and '!' begin a comment.
-std::string escaped(std::string_view text, bool is_key) {
-    std::string out;
-    for (const char c : text) {
-        const bool blank_counts = c == ' ' && (is_key || out.empty());
-        const bool ends_key = is_key && (c == '=' || c == ':' || c == '#' || c == '!');
-        if (c == '\\' || blank_counts || ends_key) {
-            out.push_back('\\');
-        }
-        const std::size_t control = std::string_view("\n\r\t\f").find(c);
-        out +=
-            control == std::string_view::npos ? std::string{c} : std::string{'\\', "nrtf"[control]};
-    }
-    return out;
-}
-
 }  // namespace
 
 std::string_view name_of(Role role) {
@@ -202,14 +186,6 @@ std::string nodes_service(std::string_view cluster, Role role) {
 std::string node_host(const Node& node) {
     return fmt::format("{}.{}.{}.svc", node.name(), nodes_service(node.cluster, node.role),
                        node.namespace_name);
-}
-
-std::string properties_text(const std::map<std::string, std::string>& entries) {
-    std::string text;
-    for (const auto& [key, value] : entries) {
-        text += escaped(key, true) + "=" + escaped(value, false) + "\n";
-    }
-    return text;
 }
 
 }  // namespace millrace::kube_operator::resources

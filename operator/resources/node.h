@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/properties_writer.h"
 #include "operator/api/shared_fields.h"
 #include "operator/api/take_over.h"
 
@@ -212,7 +213,6 @@ std::string nodes_service(std::string_view cluster, Role role);
 // The DNS name of a node's pod: it stays when the pod, and with it the address, is another one.
 std::string node_host(const Node& node);
 
-// Text of a java.util.Properties file; keys in order, values escaped.
-std::string properties_text(const std::map<std::string, std::string>& entries);
+using millrace::properties_text;
 
 }  // namespace millrace::kube_operator::resources

@@ -67,14 +67,22 @@ class HttpRegistryClient final : public RegistryClient {
         start({.target = std::move(target), .then = std::move(then), .server = x_preferred});
     }
     void post(std::string target, std::string json, Callback then) override {
-        start({.target = std::move(target),
+        start({.method = "POST",
+               .target = std::move(target),
                .body = std::move(json),
+               .then = std::move(then),
+               .server = x_preferred});
+    }
+    void remove(std::string target, Callback then) override {
+        start({.method = "DELETE",
+               .target = std::move(target),
                .then = std::move(then),
                .server = x_preferred});
     }
 
  private:
     struct Attempt {
+        std::string_view method = "GET";
         std::string target;
         std::optional<std::string> body;
         Callback then;
@@ -91,8 +99,8 @@ class HttpRegistryClient final : public RegistryClient {
         if (!address.authorization.empty()) {
             request.headers["authorization"] = address.authorization;
         }
+        request.method = attempt.method;
         if (attempt.body) {
-            request.method = "POST";
             request.headers["content-type"] = kRegistryMediaType;
             request.body = *attempt.body;
         }

@@ -27,6 +27,7 @@ class RegistryClient {
     virtual void get(std::string target, Callback then) = 0;
     // The request may be repeated at another URL.
     virtual void post(std::string target, std::string json, Callback then) = 0;
+    virtual void remove(std::string target, Callback then) = 0;
 };
 
 // Whether the registry could not be reached or could not answer, so that a later try may succeed.

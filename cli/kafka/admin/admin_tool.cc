@@ -2,6 +2,7 @@
 
 #include "cli/frame/java_exception.h"
 #include "lib/base/java_values.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 
@@ -63,6 +64,15 @@ std::optional<std::string> conflicting_option(const Options& options, std::strin
 
 std::unexpected<Error> invalid(std::string_view message) {
     return fail(Errc::invalid_argument, std::string(message));
+}
+
+Status read_confirmation() {
+    const auto line = read_answer();
+    if (!line) {
+        return invalid("there is no answer on standard input; --force goes on without asking");
+    }
+    const std::string answer = lower_case(trim_text(*line));
+    return answer == "y" || answer == "yes" ? Status() : invalid("nothing was changed");
 }
 
 std::unexpected<Error> as_exception(const Error& error) {

@@ -52,6 +52,9 @@ std::unexpected<Error> invalid(fmt::format_string<Args...> format, Args&&... arg
     return invalid(fmt::vformat(format, fmt::make_format_args(args...)));
 }
 
+// Reads the answer to a question from standard input, and fails unless it is y or yes.
+Status read_confirmation();
+
 using admin::check_code;
 // These put the name of the Java exception before the message of a refusal.
 std::unexpected<Error> as_exception(const Error& error);

@@ -23,7 +23,7 @@ namespace {
 // The offsets at the timestamp. A partition without messages behind it is at its end.
 Result<CommittedOffsets> offsets_at(AdminSession& session,
                                     const std::vector<kafka::TopicPartition>& partitions,
-                                    std::int64_t timestamp) {
+                                    std::int64_t timestamp, bool warns = true) {
     CommittedOffsets offsets;
     std::vector<kafka::TopicPartition> without;
     for (const auto& [partition, found] : session.offsets(partitions, timestamp)) {
@@ -31,6 +31,8 @@ Result<CommittedOffsets> offsets_at(AdminSession& session,
             offsets[partition] = found->offset;
         } else {
             without.push_back(partition);
+        }
+        if (found->offset < 0 && warns) {
             fmt::print(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known "
                 "offset.\n",
@@ -241,6 +243,9 @@ Result<CommittedOffsets> plan_reset(AdminSession& session, const Options& option
     }
     if (const auto by = TRY(options.number("shift-by", INT64_MIN, INT64_MAX))) {
         return shifted(session, TRY(read_current()), partitions, *by);
+    }
+    if (const auto millis = TRY(options.number("to-timestamp", 0, INT64_MAX))) {
+        return offsets_at(session, partitions, *millis, false);  // for `millrace groups seek`
     }
     if (const auto text = options.text("to-datetime")) {
         return offsets_at(session, partitions, TRY(parse_datetime(*text)));

@@ -1,4 +1,6 @@
 // kafka-acls.sh: lists, adds and removes ACLs (Kafka's AclCommand).
+#include "cli/kafka/admin/kafka_acls.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -221,7 +223,8 @@ Result<std::vector<ResourcePattern>> read_resources(const Options& options) {
     };
     add(ResourceType::topic, trimmed(options, "topic"));
     if (options.has("idempotent") ||
-        (options.has("cluster") && pattern_type == PatternType::literal)) {
+        (options.has("cluster") &&
+         (pattern_type == PatternType::literal || options.is_everyday()))) {
         resources.push_back(
             {ResourceType::cluster, PatternType::literal, std::string(kafka::kClusterResource)});
     }
@@ -288,16 +291,11 @@ Result<bool> is_confirmed(const Change& change) {
         fmt::print("Are you sure you want to remove ACLs: {} from resource filter {}? (y/n)\n",
                    to_text(change.entries), to_text(change.resource));
     }
-    std::fflush(stdout);
-    std::string line;
-    int letter = std::getchar();
-    if (letter == EOF) {
+    const auto line = read_answer();
+    if (!line) {
         return invalid("there is no answer on standard input; --force removes without asking");
     }
-    for (; letter != EOF && letter != '\n'; letter = std::getchar()) {
-        line += static_cast<char>(letter);
-    }
-    return java::equals_ignoring_case(java::trim(line), "y");
+    return java::equals_ignoring_case(java::trim(*line), "y");
 }
 
 // principal: only the entries of this one, if it is set.
@@ -370,6 +368,31 @@ Status run(const Options& options, std::vector<Change> changes) {
 }
 
 }  // namespace
+
+Result<admin::Acls> acls_to_add(Options options) {
+    options.set("add");
+    if (const auto message = acls_misuse(options)) {
+        return invalid(*message);
+    }
+    admin::Acls acls;
+    for (const Change& change : TRY(read_changes(options))) {
+        for (const kafka::AclEntry& entry : change.entries) {
+            acls.push_back({change.resource, entry});
+        }
+    }
+    return acls;
+}
+
+Result<std::vector<AclFilter>> acl_resource_filters(Options options) {
+    const std::string type = options.text_or("resource-pattern-type", "any");
+    options.set("resource-pattern-type", {type});
+    options.set("list");
+    auto filters = to_vector<AclFilter>(TRY(read_resources(options)), filter_of);
+    if (filters.empty()) {
+        filters.push_back({.pattern_type = kafka::acl_word<PatternType>(type)});
+    }
+    return filters;
+}
 
 int kafka_acls(const Invocation& invocation) {
     const auto options = read_options(kAclsUsage, invocation);

@@ -74,12 +74,7 @@ Status ask_first(const BackupTask& task) {
             "it was restored with. (y/n)\n",
             unicode::visible(task.request.owner));
     }
-    std::array<char, 16> line{};
-    if (std::fgets(line.data(), line.size(), stdin) == nullptr) {
-        return invalid("there is no answer on standard input; --force goes on without asking");
-    }
-    const std::string answer = lower_case(trim_text(line.data(), " \t\r\n"));
-    return answer == "y" || answer == "yes" ? Status() : invalid("nothing was changed");
+    return read_confirmation();
 }
 
 // For all actions that need no waiting.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/kafka/connection/zookeeper_brokers.h"
+#include "lib/base/unicode.h"
 #include "lib/kafka/admin/groups.h"
 
 namespace millrace::cli {
@@ -28,15 +29,24 @@ Result<std::unique_ptr<AdminSession>> AdminSession::open(const Options& options,
     if (options.has("zookeeper") && !options.has("bootstrap-server")) {
         bootstrap = TRY(brokers_of_zookeeper(*options.text("zookeeper")));
     }
-    return open(bootstrap, options.text_or("command-config", options.text_or("admin.config", "")),
-                call_time);
+    if (options.is_everyday()) {
+        EventRunner probe;  // the session's runner must start no thread yet
+        TRY(require_listener(probe, options));
+    }
+    return open_with(bootstrap, TRY(cluster_properties(options)), call_time);
 }
 
 Result<std::unique_ptr<AdminSession>> AdminSession::open(const std::string& bootstrap,
                                                          const std::string& properties_file,
                                                          std::optional<Duration> call_time) {
+    return open_with(bootstrap, {.file = properties_file}, call_time);
+}
+
+Result<std::unique_ptr<AdminSession>> AdminSession::open_with(const std::string& bootstrap,
+                                                              const PropertySources& sources,
+                                                              std::optional<Duration> call_time) {
     auto endpoints = TRY(parse_bootstrap(bootstrap));
-    const Config properties = TRY(client_properties(ClientKind::admin, {.file = properties_file}));
+    const Config properties = TRY(client_properties(ClientKind::admin, sources));
     kafka::ClusterClientOptions client = TRY(cluster_options(properties));
     client.call_timeout = call_time.value_or(client.call_timeout);
     std::unique_ptr<AdminSession> session(
@@ -58,6 +68,17 @@ Result<std::map<kafka::BrokerId, runtime::Endpoint>> AdminSession::brokers() {
         }
         x_runner.run_until([] { return false; }, kBrokersPause);
     }
+}
+
+Result<std::vector<std::string>> AdminSession::topic_names() {
+    return to_vector<std::string>(TRY(metadata()).topics,
+                                  [](const auto& topic) { return topic.name.value_or(""); });
+}
+
+Error AdminSession::no_such_topic(const std::string& name) {
+    const auto names = topic_names();
+    return {Errc::not_found, fmt::format("the topic '{}' does not exist{}", unicode::excerpt(name),
+                                         names ? suggestion(name, *names) : "")};
 }
 
 Result<std::string> AdminSession::coordinator(const std::string& group) {

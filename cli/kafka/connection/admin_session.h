@@ -20,6 +20,7 @@ using Offsets = std::map<kafka::TopicPartition, Result<admin::FoundOffset>>;
 
 class AdminSession {
  public:
+    AdminSession(std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
     // By --bootstrap-server, or the brokers that --zookeeper knows, and the file of --command-config or --admin.config. call_time: of one question with its retries, instead of what the
     // file says. Errors: invalid_argument, unsupported.
     static Result<std::unique_ptr<AdminSession>> open(const Options& options,
@@ -57,6 +58,11 @@ class AdminSession {
         return fetch_metadata(x_runner, *x_cluster, topics);
     }
 
+    // The names of all topics that this client may see.
+    Result<std::vector<std::string>> topic_names();
+    // The not_found error for a topic, with the nearest name that exists.
+    Error no_such_topic(const std::string& name);
+
     // Brokers by id, after a look at the metadata. Errors: as the cluster's.
     Result<std::map<kafka::BrokerId, runtime::Endpoint>> brokers();
     // "host:port  (id)" of the broker that keeps the group.
@@ -69,7 +75,9 @@ class AdminSession {
     Offsets offsets(const std::vector<kafka::TopicPartition>& partitions, std::int64_t timestamp);
 
  private:
-    AdminSession(std::vector<runtime::Endpoint> bootstrap, kafka::ClusterClientOptions options);
+    static Result<std::unique_ptr<AdminSession>> open_with(const std::string& bootstrap,
+                                                           const PropertySources& sources,
+                                                           std::optional<Duration> call_time);
 
     Duration x_request_timeout;
     EventRunner x_runner;

@@ -1,7 +1,11 @@
 #include "cli/kafka/connection/client_login.h"
 
 #include "cli/frame/event_runner.h"
+#include "cli/frame/input_file.h"
+#include "lib/base/collections.h"
 #include "lib/base/java_values.h"
+#include "lib/base/properties_writer.h"
+#include "lib/base/text.h"
 #include "lib/object_store/iam_login.h"
 #include "lib/runtime/posix/posix_file_system.h"
 #include "lib/sasl/jvm_flags.h"
@@ -55,6 +59,48 @@ Result<std::shared_ptr<sasl::Login>> client_login(const Config& properties) {
     TRY(login->open(find("sasl.mechanism").value_or("GSSAPI"),
                     {.find = find, .jvm_flags = sasl::kafka_jvm_flags()}));
     return login;
+}
+
+Result<ConfigSource> implied_security(std::span<const ConfigSource> layers) {
+    std::map<std::string, std::string> given;
+    for (const ConfigSource& layer : layers) {
+        for (const Property& entry : layer.entries) {
+            given[entry.key] = trim_text(entry.value);
+        }
+    }
+    std::vector<Property> implied;
+    const bool has_user = given.contains("sasl.username");
+    if (has_user != given.contains("sasl.password")) {
+        return fail(Errc::invalid_argument,
+                    "sasl.username and sasl.password go together; set both");
+    }
+    if (has_user) {
+        const std::string mechanism =
+            upper_case(value_or(given, "sasl.mechanism", "SCRAM-SHA-256"));
+        implied.push_back({"sasl.mechanism", mechanism});
+        implied.push_back(
+            {"sasl.jaas.config",
+             fmt::format(
+                 "org.apache.kafka.common.security.{}LoginModule required username={} password={};",
+                 mechanism == "PLAIN" ? "plain.Plain" : "scram.Scram",
+                 jaas_quoted(given["sasl.username"]), jaas_quoted(given["sasl.password"]))});
+    }
+    for (const auto& [file, text] :
+         {std::pair{"ssl.key.location", "ssl.keystore.key"},
+          {"ssl.certificate.location", "ssl.keystore.certificate.chain"}}) {
+        if (given.contains(file)) {
+            implied.push_back({text, TRY(read_input_file(given[file]))});
+        }
+    }
+    const bool wants_tls = lower_case(given["tls.enabled"]) == "true";
+    const std::string protocol = upper_case(given["security.protocol"]);
+    if (protocol.empty() || wants_tls) {
+        const bool has_tls = wants_tls || given.contains("ssl.truststore.location") ||
+                             given.contains("ssl.key.location");
+        const std::string login = has_user || protocol.starts_with("SASL_") ? "SASL_" : "";
+        implied.push_back({"security.protocol", login + (has_tls ? "SSL" : "PLAINTEXT")});
+    }
+    return ConfigSource{.entries = std::move(implied), .origin = "the login"};
 }
 
 }  // namespace millrace::cli

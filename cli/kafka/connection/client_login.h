@@ -12,4 +12,8 @@ namespace millrace::cli {
 // endpoint is asked. Errors: those of sasl::make_kafka_login.
 Result<std::shared_ptr<sasl::Login>> client_login(const Config& properties);
 
+// The Java properties that follow from those of kcat and rpk: sasl.username, sasl.password,
+// ssl.certificate.location, ssl.key.location and tls.enabled. Errors: those of reading the files.
+Result<ConfigSource> implied_security(std::span<const ConfigSource> layers);
+
 }  // namespace millrace::cli

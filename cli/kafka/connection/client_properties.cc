@@ -6,13 +6,16 @@
 #include <array>
 #include <cstdio>
 
+#include "cli/frame/profiles.h"
 #include "cli/frame/server_process.h"
+#include "cli/kafka/connection/client_login.h"
 #include "lib/base/java_encoding.h"
 #include "lib/base/java_values.h"
 #include "lib/base/properties.h"
 #include "lib/java/config_providers.h"
 #include "lib/kafka/client/assignors.h"
 #include "lib/runtime/program.h"
+#include "registry/client/client_settings.h"
 
 namespace millrace::cli {
 namespace {
@@ -312,7 +315,26 @@ bool has_usable_assignor(const Config& config) {
         });
 }
 
+bool takes_foreign_keys(const PropertySources& sources) {
+    return sources.is_everyday || is_profile_file(sources.file);
+}
+
+Result<std::vector<ConfigSource>> everyday_layers(const PropertySources& sources) {
+    std::vector<ConfigSource> layers = sources.layers;
+    if (!sources.file.empty()) {
+        layers.push_back({.name = sources.file, .entries = TRY(read_client_file(sources.file))});
+    }
+    layers.push_back(
+        {.entries = TRY(read_client_pairs(sources.pairs)), .origin = sources.pairs_option});
+    TRY(kafka::resolve_variables(layers, {read_text_file, runtime::read_environment()}));
+    layers.push_back(TRY(implied_security(layers)));
+    return layers;
+}
+
 Result<std::vector<ConfigSource>> layers_of(const PropertySources& sources) {
+    if (takes_foreign_keys(sources)) {
+        return everyday_layers(sources);
+    }
     std::vector<ConfigSource> layers;
     if (!sources.file.empty()) {
         auto entries = TRY(parse_input_file(sources.file, [&sources](const std::string& bytes) {
@@ -337,7 +359,26 @@ Result<std::vector<ConfigSource>> layers_of(const PropertySources& sources) {
     return layers;
 }
 
+// The keys that the layers have for other readers. Their names point into the layers.
+void add_foreign_keys(std::vector<ConfigKey>& keys, std::span<const ConfigSource> layers) {
+    for (const ConfigSource& layer : layers) {
+        for (const Property& entry : layer.entries) {
+            if (entry.key == "tls.enabled") {
+                keys.push_back(boolean_key(entry.key, std::nullopt, ""));
+            } else if (registry::is_client_setting(entry.key)) {
+                keys.push_back({.name = entry.key, .type = KeyType::password});
+            }
+        }
+    }
+}
+
 }  // namespace
+
+Result<PropertySources> cluster_properties(const Options& options) {
+    TRY(read_client_pairs(options.all("config-opt")));
+    return PropertySources{options.text_or("command-config", options.text_or("admin.config", "")),
+                           options.all("config-opt"), "-X", options.is_everyday()};
+}
 
 bool is_typed(const Config& properties, const PropertySources& sources, const std::string& key) {
     return properties.is_set(key) && properties.values().at(key).origin == sources.pairs_option;
@@ -354,7 +395,10 @@ Result<Config> unchecked_properties(const std::string& file) {
 
 Result<Config> client_properties(ClientKind kind, const PropertySources& sources) {
     const std::vector<ConfigSource> layers = TRY(layers_of(sources));
-    const std::vector<ConfigKey> keys = keys_of(kind);
+    std::vector<ConfigKey> keys = keys_of(kind);
+    if (takes_foreign_keys(sources)) {
+        add_foreign_keys(keys, layers);
+    }
     std::vector<ConfigFamily> families;
     for (const std::string_view prefix : kUnseenFamilies) {
         families.push_back({.prefix = prefix, .doc = "Not looked at with PLAINTEXT."});
@@ -372,7 +416,10 @@ Result<Config> client_properties(ClientKind kind, const PropertySources& sources
         return fail(asks_for_refused(schema, layers) ? Errc::unsupported : config.error().code,
                     config.error().message);
     }
-    TRY(check_security_protocol(*config));
+    const Status is_known = check_security_protocol(*config);
+    TRY(takes_foreign_keys(sources)
+            ? with_context(config->values().at("security.protocol").origin, is_known)
+            : is_known);
     for (const auto& [key, why, is_assignor] : settings_not_offered(kind, *config)) {
         const std::string& origin = config->values().at(key).origin;
         if (is_typed(*config, sources, key) && !(is_assignor && has_usable_assignor(*config))) {

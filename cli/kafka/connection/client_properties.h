@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/frame/input_file.h"
+#include "cli/frame/options.h"
 #include "lib/base/config.h"
 #include "lib/base/result.h"
 #include "lib/base/time.h"
@@ -18,7 +19,12 @@ struct PropertySources {
     std::string file;                // empty: none
     std::vector<std::string> pairs;  // "key=value"
     std::string pairs_option;        // the option that carried them, for messages
+    // The keys of rpk, kcat and the schema registry are known too. This always holds for a profile.
+    bool is_everyday = false;
+    std::vector<ConfigSource> layers = {};  // with is_everyday: entries that come before the file
 };
+// The file of --command-config or of the profile, and the pairs of -X.
+Result<PropertySources> cluster_properties(const Options& options);
 
 // Errors: unsupported for a setting that would change what is not offered, invalid_argument for a wrong value. Keys that are none
 // of the client's are told on standard error and left out: files of real clients carry keys of others.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/frame/options.h"
+#include "cli/frame/profiles.h"
 #include "cli/kafka/connection/client_login.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/java_values.h"
@@ -62,6 +63,31 @@ Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text) {
                     "No resolvable bootstrap urls given in bootstrap.servers");
     }
     return endpoints;
+}
+
+Status require_listener(EventRunner& runner, const Options& options) {
+    const auto servers = TRY(with_context(
+        cluster_name(options), parse_bootstrap(options.text_or("bootstrap-server", ""))));
+    const auto answers = std::make_shared<std::vector<Status>>();
+    for (const runtime::Endpoint& server : servers) {
+        runner.network().connect(server, 10s, [answers](const auto& stream) {
+            answers->push_back(stream ? Status() : fail(stream.error()));
+        });
+    }
+    const auto may_go_on = [&] {
+        return runner.interrupted() != 0 ||
+               std::ranges::any_of(*answers, [](const Status& one) { return one.has_value(); });
+    };
+    runner.run_until([&] { return may_go_on() || answers->size() == servers.size(); });
+    if (may_go_on()) {
+        return {};
+    }
+    return fail(Errc::connection_lost,
+                fmt::format("no broker answers at {}: {}. {} with -b HOST:PORT or --profile",
+                            cluster_name(options), answers->front().error().message,
+                            options.cluster_origin() == kDefaultCluster
+                                ? "Start one with 'millrace dev', or name a cluster"
+                                : "Check that the brokers run, or name another cluster"));
 }
 
 Result<kafka::ClusterClientOptions> cluster_options(const Config& properties) {

@@ -26,6 +26,10 @@ Result<T> await_call(EventRunner& runner, kafka::ClusterClient& cluster, admin::
 // "host:port,host:port". Errors: invalid_argument.
 Result<std::vector<runtime::Endpoint>> parse_bootstrap(std::string_view text);
 
+// Fails at once if no address of --bootstrap-server accepts a connection, and says where the
+// addresses come from. It may start a thread, so signals have to be taken before.
+Status require_listener(EventRunner& runner, const Options& options);
+
 // Times, client id and security of the properties; the stores of TLS are read. Errors: those of tls::Context::load.
 Result<kafka::ClusterClientOptions> cluster_options(const Config& properties);
 

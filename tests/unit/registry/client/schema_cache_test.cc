@@ -34,6 +34,7 @@ struct HeldRequests final : RegistryClient {
 
     const ClientSettings& settings() const override { return none; }
     void get(std::string, Callback then) override { requests.push_back(std::move(then)); }
+    void remove(std::string, Callback) override { FAIL("the cache deletes nothing"); }
     void post(std::string, std::string, Callback) override { FAIL("the cache changes nothing"); }
 };
 
