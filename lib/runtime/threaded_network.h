@@ -10,6 +10,9 @@
 
 namespace millrace::runtime {
 
+// Under ThreadSanitizer, the light loads of tests have to reach the threads too.
+inline constexpr std::size_t kLoopBytesMax = __has_feature(thread_sanitizer) ? 4 << 10 : 4 << 20;
+
 // `threads` is asked on the owner's loop for each new connection: how many threads take them. With
 // 0, the connection stays on that loop. Outgoing connections stay there, too, unless they are passed
 // to move_to_thread. A connection begins on the owner's loop. Whenever those that are there have
@@ -22,7 +25,7 @@ namespace millrace::runtime {
 // listeners. A stream that outlives the result may only be destroyed.
 std::unique_ptr<Network> make_threaded_network(Loop& loop, Network& network,
                                                std::function<unsigned()> threads,
-                                               std::size_t loop_bytes_max = 4 << 20);
+                                               std::size_t loop_bytes_max = kLoopBytesMax);
 
 // Makes a stream that lies over another one, such as TLS.
 using MakeLayer = std::function<std::unique_ptr<Stream>(Loop&, std::unique_ptr<Stream>)>;
