@@ -2,20 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <cctype>
-
-#include "lib/base/text.h"
+#include "lib/base/percent.h"
 
 namespace millrace::broker::controller::paths {
-namespace {
-
-// What java.net.URLEncoder leaves alone, without '*' and '+', which Kafka replaces afterwards.
-bool is_plain(char letter) {
-    return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '.' ||
-           letter == '-' || letter == '_';
-}
-
-}  // namespace
 
 const std::vector<std::string>& persistent() {
     static const std::vector<std::string> nodes = {
@@ -81,31 +70,12 @@ std::string config(std::string_view entity) {
 }
 
 std::string sanitize(std::string_view name) {
-    std::string text;
-    for (const char letter : name) {
-        if (is_plain(letter)) {
-            text += letter;
-        } else {
-            text += fmt::format("%{:02X}", static_cast<unsigned char>(letter));
-        }
-    }
-    return text;
+    // What java.net.URLEncoder leaves alone, without '*' and '+', which Kafka replaces afterwards.
+    return percent_escape(name, "._-");
 }
 
 std::string unsanitize(std::string_view name) {
-    std::string text;
-    for (std::size_t i = 0; i < name.size(); ++i) {
-        const bool may_be_escape = name[i] == '%' && i + 2 < name.size();
-        const auto byte =
-            may_be_escape ? parse_integer<unsigned char>(name.substr(i + 1, 2), 16) : std::nullopt;
-        if (byte) {
-            text += static_cast<char>(*byte);
-            i += 2;
-        } else {
-            text += name[i] == '+' ? ' ' : name[i];
-        }
-    }
-    return text;
+    return percent_unescape(name, ' ');
 }
 
 }  // namespace millrace::broker::controller::paths

@@ -1,40 +1,18 @@
 #include "broker/quota/entity.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
+
+#include "lib/base/percent.h"
 
 namespace millrace::broker::quota {
 
 std::string sanitize(std::string_view name) {
-    constexpr std::string_view kDigits = "0123456789ABCDEF";
-    std::string sanitized;
-    for (const char c : name) {
-        const auto byte = static_cast<unsigned char>(c);
-        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-            c == '.' || c == '_' || c == '-') {
-            sanitized += c;
-        } else {
-            sanitized += {'%', kDigits[byte / 16], kDigits[byte % 16]};
-        }
-    }
-    return sanitized;
+    return percent_escape(name, "._-");
 }
 
 std::string desanitize(std::string_view name) {
-    std::string plain;
-    while (!name.empty()) {
-        unsigned char byte = 0;
-        if (name.front() == '%' && name.size() >= 3 &&
-            std::from_chars(name.data() + 1, name.data() + 3, byte, 16).ptr == name.data() + 3) {
-            plain += static_cast<char>(byte);
-            name.remove_prefix(3);
-        } else {
-            plain += name.front();
-            name.remove_prefix(1);
-        }
-    }
-    return plain;
+    return percent_unescape(name);
 }
 
 std::string Entity::path() const {

@@ -1,7 +1,10 @@
 #include "lib/http/http.h"
 
 #include <algorithm>
+#include <boost/beast/http/status.hpp>
 #include <charconv>
+
+#include "lib/base/percent.h"
 
 namespace millrace::runtime {
 namespace {
@@ -22,19 +25,7 @@ bool is_control(char c) {
 }  // namespace
 
 std::string percent_encode(std::string_view text, std::string_view keep) {
-    static constexpr std::string_view kDigits = "0123456789ABCDEF";
-    std::string encoded;
-    for (const char c : text) {
-        if (is_alphanumeric(c) || std::string_view("-._~").contains(c) || keep.contains(c)) {
-            encoded.push_back(c);
-        } else {
-            const auto byte = static_cast<unsigned char>(c);
-            encoded.push_back('%');
-            encoded.push_back(kDigits[byte >> 4]);
-            encoded.push_back(kDigits[byte & 15]);
-        }
-    }
-    return encoded;
+    return percent_escape(text, std::string("-._~").append(keep));
 }
 
 std::optional<std::string> percent_decode(std::string_view text, bool plus_is_space) {
@@ -85,70 +76,14 @@ bool is_http_token(std::string_view text) {
 }
 
 std::string_view reason_of(int status) {
-    switch (status) {
-        case 100:
-            return "Continue";
-        case 200:
-            return "OK";
-        case 201:
-            return "Created";
-        case 202:
-            return "Accepted";
-        case 204:
-            return "No Content";
-        case 301:
-            return "Moved Permanently";
-        case 302:
-            return "Found";
-        case 304:
-            return "Not Modified";
-        case 307:
-            return "Temporary Redirect";
-        case 400:
-            return "Bad Request";
-        case 401:
-            return "Unauthorized";
-        case 403:
-            return "Forbidden";
-        case 404:
-            return "Not Found";
-        case 405:
-            return "Method Not Allowed";
-        case 406:
-            return "Not Acceptable";
-        case 408:
-            return "Request Timeout";
-        case 409:
-            return "Conflict";
-        case 410:
-            return "Gone";
-        case 411:
-            return "Length Required";
-        case 413:
-            return "Content Too Large";
-        case 414:
-            return "URI Too Long";
-        case 415:
-            return "Unsupported Media Type";
-        case 422:
-            return "Unprocessable Content";
-        case 429:
-            return "Too Many Requests";
-        case 431:
-            return "Request Header Fields Too Large";
-        case 500:
-            return "Internal Server Error";
-        case 501:
-            return "Not Implemented";
-        case 503:
-            return "Service Unavailable";
-        case 504:
-            return "Gateway Timeout";
-        case 505:
-            return "HTTP Version Not Supported";
-        default:
-            return "Status";
+    namespace beast = boost::beast::http;
+    // Beast has the names that these two had before RFC 9110.
+    if (status == 413 || status == 422) {
+        return status == 413 ? "Content Too Large" : "Unprocessable Content";
     }
+    const beast::status known = beast::int_to_status(static_cast<unsigned>(status));
+    return known == beast::status::unknown ? "Status"
+                                           : std::string_view(beast::obsolete_reason(known));
 }
 
 }  // namespace millrace::runtime

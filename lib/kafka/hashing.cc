@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "lib/base/check.h"
+#include "lib/base/unicode.h"
 
 namespace millrace::kafka {
 
@@ -10,50 +11,6 @@ namespace {
 
 std::uint32_t byte_at(BytesView bytes, std::size_t at) {
     return std::to_integer<std::uint32_t>(bytes[at]);
-}
-
-struct CodePoint {
-    std::uint32_t value = 0;
-    std::size_t size = 0;  // bytes it takes
-};
-
-constexpr CodePoint kReplacement{0xfffd, 1};
-
-std::size_t sequence_size(std::uint32_t lead) {
-    if (lead < 0x80) {
-        return 1;
-    }
-    if (lead >= 0xc2 && lead < 0xe0) {
-        return 2;
-    }
-    if (lead >= 0xe0 && lead < 0xf0) {
-        return 3;
-    }
-    return lead >= 0xf0 && lead < 0xf5 ? 4 : 0;
-}
-
-// The code point at the start of text, which is not empty.
-CodePoint decode_utf8(BytesView text) {
-    const std::uint32_t lead = byte_at(text, 0);
-    const std::size_t size = sequence_size(lead);
-    if (size == 0 || size > text.size()) {
-        return kReplacement;
-    }
-    constexpr std::uint32_t kLeadBits[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
-    std::uint32_t value = lead & kLeadBits[size];
-    for (std::size_t i = 1; i < size; ++i) {
-        const std::uint32_t next = byte_at(text, i);
-        if ((next & 0xc0) != 0x80) {
-            return kReplacement;
-        }
-        value = (value << 6) | (next & 0x3f);
-    }
-    constexpr std::uint32_t kSmallest[] = {0, 0, 0x80, 0x800, 0x10000};
-    const bool surrogate = value >= 0xd800 && value < 0xe000;
-    if (value < kSmallest[size] || value > 0x10ffff || surrogate) {
-        return kReplacement;
-    }
-    return {value, size};
 }
 
 }  // namespace
@@ -91,16 +48,15 @@ std::int32_t partition_for_key(BytesView key, std::int32_t partitions) {
 }
 
 std::int32_t java_string_hash(std::string_view utf8) {
-    BytesView rest = as_bytes(utf8);
     std::uint32_t hash = 0;
-    while (!rest.empty()) {
-        const CodePoint point = decode_utf8(rest);
-        rest = rest.subspan(point.size);
-        if (point.value < 0x10000) {
-            hash = hash * 31 + point.value;
+    while (!utf8.empty()) {
+        const unicode::Character next = unicode::first_character(utf8);
+        utf8.remove_prefix(next.length);
+        if (next.code < 0x10000) {
+            hash = hash * 31 + next.code;
             continue;
         }
-        const std::uint32_t above = point.value - 0x10000;
+        const std::uint32_t above = next.code - 0x10000;
         hash = hash * 31 + (0xd800 + (above >> 10));
         hash = hash * 31 + (0xdc00 + (above & 0x3ff));
     }

@@ -1,8 +1,8 @@
 #include "registry/json_schema/uri.h"
 
 #include <algorithm>
-#include <cstdint>
 
+#include "lib/base/percent.h"
 #include "lib/base/text.h"
 
 namespace millrace::registry::json_schema {
@@ -44,15 +44,8 @@ std::string_view address_of(std::string_view uri) {
 }
 
 std::string fragment_of(std::string_view uri) {
-    std::string fragment;
-    for (std::size_t at = address_of(uri).size() + 1; at < uri.size(); ++at) {
-        const auto byte = uri[at] == '%' && at + 2 < uri.size()
-                              ? parse_integer<std::uint8_t>(uri.substr(at + 1, 2), 16)
-                              : std::nullopt;
-        fragment += byte ? static_cast<char>(*byte) : uri[at];
-        at += byte ? 2U : 0U;
-    }
-    return fragment;
+    const std::size_t start = address_of(uri).size() + 1;
+    return start < uri.size() ? percent_unescape(uri.substr(start)) : "";
 }
 
 std::string resolve_address(std::string_view base, std::string_view address) {
