@@ -4,6 +4,7 @@
 #include "broker/cluster/controller_driver.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/base/log.h"
+#include "lib/runtime/count_down.h"
 
 namespace millrace::broker::server {
 
@@ -101,28 +102,19 @@ void ControllerDriver::perform(const controller::ReadBrokers&) {
     if (x_reads == nullptr) {
         return;
     }
-    struct Read {
-        std::map<std::int32_t, LiveBroker> brokers;
-        std::size_t open = 1;
-    };
     x_reads->get_children(
         std::string(paths::kBrokerIds), on_change(Watched::brokers),
         [this](const zk::Answer<zk::NodeChildren>& children) {
-            auto read = std::make_shared<Read>();
-            const auto finish = [this, read] {
-                if (--read->open == 0) {
-                    perform(x_core.brokers_read(std::move(read->brokers)));
-                }
-            };
+            const auto brokers = std::make_shared<std::map<std::int32_t, LiveBroker>>();
+            runtime::CountDown reads;
             for (const std::string& name : children.value.names) {
-                ++read->open;
                 const std::int32_t id = std::atoi(name.c_str());
                 x_reads->get_data(
                     paths::broker(id), on_change(Watched::brokers),
-                    [read, id, finish](const zk::Answer<zk::NodeData>& answer) {
+                    [brokers, id, finish = reads.add()](const zk::Answer<zk::NodeData>& answer) {
                         const auto record = controller::decode_broker(answer.value.data);
                         if (answer.ok() && record) {
-                            read->brokers[id] = {*record, answer.value.stat.czxid};
+                            (*brokers)[id] = {*record, answer.value.stat.czxid};
                         } else if (answer.ok()) {
                             log_error("controller", "{}: {}; the broker is treated as offline",
                                       paths::broker(id), record.error().message);
@@ -130,7 +122,8 @@ void ControllerDriver::perform(const controller::ReadBrokers&) {
                         finish();
                     });
             }
-            finish();
+            std::move(reads).wait(
+                [this, brokers] { perform(x_core.brokers_read(std::move(*brokers))); });
         });
 }
 
@@ -200,14 +193,9 @@ void ControllerDriver::read_states(const std::string& topic, std::shared_ptr<Top
         paths::partitions(topic), {},
         [this, topic, view](const zk::Answer<zk::NodeChildren>& children) {
             view->partitions_node_exists = children.ok();
-            auto open = std::make_shared<std::size_t>(1);
-            const auto finish = [this, topic, view, open] {
-                if (--*open == 0) {
-                    finish_topic_read(topic, view);
-                }
-            };
+            runtime::CountDown reads;
             for (const std::string& name : children.value.names) {
-                ++*open;
+                const auto finish = reads.add();
                 const std::int32_t partition = std::atoi(name.c_str());
                 view->partition_nodes.insert(partition);
                 const std::string path = paths::partition_state(topic, partition);
@@ -216,7 +204,7 @@ void ControllerDriver::read_states(const std::string& topic, std::shared_ptr<Top
                     finish();
                 });
             }
-            finish();
+            std::move(reads).wait([this, topic, view] { finish_topic_read(topic, view); });
         });
 }
 
@@ -383,27 +371,21 @@ void ControllerDriver::read_feature_reports() {
     if (x_reads == nullptr) {
         return;
     }
-    struct Read {
-        std::map<std::int32_t, controller::FeatureReport> reports;
-        std::size_t open = 1;
-    };
-    const auto read = std::make_shared<Read>();
-    const auto finish = [this, read] {
-        if (--read->open == 0) {
-            perform(x_core.feature_reports_read(std::move(read->reports), x_runtime.loop.now()));
-        }
-    };
+    const auto reports = std::make_shared<std::map<std::int32_t, controller::FeatureReport>>();
+    runtime::CountDown reads;
     for (const auto& entry : x_core.state().brokers) {
-        ++read->open;
+        const auto finish = reads.add();
         const std::int32_t id = entry.first;
-        x_reads->get_data(paths::feature_report(id), {}, [read, id, finish](const auto& answer) {
+        x_reads->get_data(paths::feature_report(id), {}, [reports, id, finish](const auto& answer) {
             if (auto report = controller::decode_feature_report(answer.value.data)) {
-                read->reports.emplace(id, *std::move(report));
+                reports->emplace(id, *std::move(report));
             }
             finish();
         });
     }
-    finish();
+    std::move(reads).wait([this, reports] {
+        perform(x_core.feature_reports_read(std::move(*reports), x_runtime.loop.now()));
+    });
 }
 
 void ControllerDriver::perform(controller::Write& effect) {

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "lib/base/text.h"
+#include "lib/runtime/count_down.h"
 #include "lib/runtime/version.h"
 #include "lib/sasl/gss_library.h"
 
@@ -32,28 +33,18 @@ bool is_newer_than_operator(const SettingsQuestion& question) {
 
 void check_texts(ConfigCheck& check, resources::Role role, const SettingsTexts& texts,
                  SettingsChecked then) {
-    struct Round {
-        std::size_t open = 1;
-        std::map<std::string, std::string> refused;
-        SettingsChecked then;
-    };
-    auto round = std::make_shared<Round>();
-    round->then = std::move(then);
-    const auto finish = [round] {
-        if (--round->open == 0) {
-            round->then(std::move(round->refused));
-        }
-    };
+    const auto refused = std::make_shared<std::map<std::string, std::string>>();
+    runtime::CountDown checks;
     for (const auto& [key, text] : texts) {
-        ++round->open;
-        check.check(role, text, [round, finish, key](const std::string& problem) {
+        check.check(role, text, [refused, key, finish = checks.add()](const std::string& problem) {
             if (!problem.empty()) {
-                round->refused[key] = problem;
+                (*refused)[key] = problem;
             }
             finish();
         });
     }
-    finish();
+    std::move(checks).wait(
+        [refused, then = std::move(then)]() mutable { then(std::move(*refused)); });
 }
 
 }  // namespace

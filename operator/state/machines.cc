@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/collections.h"
+#include "lib/runtime/count_down.h"
 #include "operator/kube/json_text.h"
 #include "operator/reconcile/model/scheduling.h"
 
@@ -163,21 +164,12 @@ void Machines::send(Queries queries, runtime::Task then) {
         const auto found = x_answers.find(query);
         return found != x_answers.end() && now - found->second.received < kAnswerReusedFor;
     });
-    if (queries.empty()) {
-        then();
-        return;
-    }
-    struct Round {
-        std::size_t open;
-        runtime::Task then;
-    };
-    const auto round = std::make_shared<Round>(queries.size(), std::move(then));
+    runtime::CountDown replies;
     for (const Query& query : queries) {
-        auto take = x_life.guard([this, query, round](const Result<kube::JsonPtr>& reply) {
+        const auto finish = replies.add();
+        auto take = x_life.guard([this, query, finish](const Result<kube::JsonPtr>& reply) {
             store(query, reply);
-            if (--round->open == 0) {
-                round->then();
-            }
+            finish();
         });
         if (query.volume.empty()) {
             x_client.list({"", "v1", "nodes", "Node", false},
@@ -187,6 +179,7 @@ void Machines::send(Queries queries, runtime::Task then) {
                          {"", query.volume}, std::move(take));
         }
     }
+    std::move(replies).wait(std::move(then));
 }
 
 void Machines::store(const Query& query, const Result<kube::JsonPtr>& reply) {

@@ -11,6 +11,20 @@ namespace millrace::broker::api {
 template <class Request>
 using Handler = void(Services&, Request, Call<Request>);
 
+// A response whose parts are filled in one by one; it is sent with the last.
+template <class Request>
+struct Gathered {
+    Call<Request> call;
+    kafka::ResponseOf<Request> response = {};
+    std::size_t open = 1;  // parts under way, and one for the loop that starts them
+
+    void finish_one() {
+        if (--open == 0) {
+            call.respond(response);
+        }
+    }
+};
+
 // produce.cc, fetch.cc, list_offsets.cc, delete_records.cc
 Handler<kafka::ProduceRequest> handle_produce;
 Handler<kafka::FetchRequest> handle_fetch;

@@ -71,18 +71,7 @@ void handle_list_groups(Services& services, kafka::ListGroupsRequest request,
 
 void handle_delete_groups(Services& services, kafka::DeleteGroupsRequest request,
                           Call<kafka::DeleteGroupsRequest> call) {
-    struct Pending {
-        Call<kafka::DeleteGroupsRequest> call;
-        kafka::DeleteGroupsResponse response;
-        std::size_t open = 1;  // deletions under way, and one for the loop that starts them
-
-        void finish_one() {
-            if (--open == 0) {
-                call.respond(response);
-            }
-        }
-    };
-    auto pending = std::make_shared<Pending>(Pending{.call = call});
+    auto pending = std::make_shared<Gathered<kafka::DeleteGroupsRequest>>(call);
     keep_distinct(request.groups_names);
     GroupService& groups = services.groups;
     const Access access(services, call);

@@ -6,8 +6,6 @@
 namespace millrace::broker::api {
 namespace {
 
-using kafka::ErrorCode;
-
 std::string state_error_message(ErrorCode error, const share_state::Request& request) {
     if (error != ErrorCode::invalid_request) {
         return std::string(message_of(error));
@@ -22,18 +20,7 @@ std::string state_error_message(ErrorCode error, const share_state::Request& req
 template <class Request>
 void serve_share_state(Services& services, share_state::Operation operation, const Request& request,
                        const Call<Request>& call) {
-    struct Pending {
-        Call<Request> call;
-        kafka::ResponseOf<Request> response = {};
-        std::size_t open = 1;  // one for the loop below
-
-        void finish_one() {
-            if (--open == 0) {
-                call.respond(response);
-            }
-        }
-    };
-    const auto pending = std::make_shared<Pending>(Pending{call});
+    const auto pending = std::make_shared<Gathered<Request>>(call);
     // Kafka answers an incomplete request without any result.
     const bool is_complete =
         !request.group_id.empty() && std::ranges::none_of(request.topics, [](const auto& one) {

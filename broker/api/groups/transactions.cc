@@ -14,7 +14,6 @@ namespace millrace::broker::api {
 namespace {
 
 using kafka::AddPartitionsToTxnRequest;
-using kafka::ErrorCode;
 
 constexpr std::int16_t kBatchedFrom = 4;  // the version of AddPartitionsToTxn that brokers send
 
@@ -40,20 +39,6 @@ TransactionService::Reply reply_to(const Services& services, const Request& requ
             call.respond({.error_code = wire_code(for_version(outcome.error, call.version()))});
         };
 }
-
-// A response whose parts are filled in one by one; it is sent with the last.
-template <class Request>
-struct Gathered {
-    Call<Request> call;
-    kafka::ResponseOf<Request> response = {};
-    std::size_t open = 1;  // parts under way, and one for the loop that starts them
-
-    void finish_one() {
-        if (--open == 0) {
-            call.respond(response);
-        }
-    }
-};
 
 using TopicResults = std::vector<kafka::AddPartitionsToTxnTopicResult>;
 
