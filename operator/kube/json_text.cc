@@ -18,6 +18,16 @@ std::string to_text(const nlohmann::json& value) {
     return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
+const nlohmann::json& item_named(const nlohmann::json& list, JsonKeys path, std::string_view name) {
+    static const nlohmann::json kNone;
+    for (const nlohmann::json& item : list) {
+        if (view_at(item, path) == name) {
+            return item;
+        }
+    }
+    return kNone;
+}
+
 ObjectName name_of(const nlohmann::json& object) {
     return {text_at(object, {"metadata", "namespace"}), text_at(object, {"metadata", "name"})};
 }

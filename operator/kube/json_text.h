@@ -24,6 +24,9 @@ using millrace::number_at;
 using millrace::text_at;
 using millrace::value_at;
 
+// The first item of a list that has this text at the path; null if there is none.
+const nlohmann::json& item_named(const nlohmann::json& list, JsonKeys path, std::string_view name);
+
 // metadata.namespace and metadata.name.
 ObjectName name_of(const nlohmann::json& object);
 

@@ -41,13 +41,9 @@ std::string missing_field(const json& schema, const json& wanted) {
 
 // The schema of the version that this operator speaks; null when there is none.
 const json& schema_of(const json& definition) {
-    static const json kNone;
-    for (const json& version : kube::value_at(definition, {"spec", "versions"})) {
-        if (kube::text_at(version, {"name"}) == api::kVersion) {
-            return kube::value_at(version, {"schema", "openAPIV3Schema"});
-        }
-    }
-    return kNone;
+    const json& version =
+        kube::item_named(value_at(definition, {"spec", "versions"}), {"name"}, api::kVersion);
+    return value_at(version, {"schema", "openAPIV3Schema"});
 }
 
 json own_definition(const api::Kind& kind) {

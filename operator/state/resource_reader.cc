@@ -17,8 +17,6 @@
 namespace millrace::kube_operator::server {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
 using nlohmann::json;
 
 std::string label(const json& object, std::string_view name) {
@@ -249,13 +247,7 @@ Status read_object_parts(const json& object, api::Metadata& metadata, const api:
 }
 
 const json& condition_of(const json& object, std::string_view type) {
-    static const json kNone;
-    for (const json& condition : value_at(object, {"status", "conditions"})) {
-        if (text_at(condition, {"type"}) == type) {
-            return condition;
-        }
-    }
-    return kNone;
+    return kube::item_named(value_at(object, {"status", "conditions"}), {"type"}, type);
 }
 
 const json& controller_of(const json& object) {

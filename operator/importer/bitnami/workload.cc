@@ -15,25 +15,8 @@
 namespace millrace::kube_operator::bitnami {
 namespace {
 
-using kube::text_at;
-using kube::value_at;
+using kube::item_named;
 using nlohmann::json;
-
-const json& no_json() {
-    static const json kNull;
-    return kNull;
-}
-
-// The item of a list that has this name. Null JSON if there is none.
-const json& item_named(const json& list, std::initializer_list<std::string_view> path,
-                       std::string_view name) {
-    for (const json& item : list) {
-        if (text_at(item, path) == name) {
-            return item;
-        }
-    }
-    return no_json();
-}
 
 // The new pods run with the IDs that own the files.
 void keep_file_owner(const json& pod, const json& container, json& spec) {

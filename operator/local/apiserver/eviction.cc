@@ -9,8 +9,6 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 constexpr const char* kBudgets = "poddisruptionbudgets.policy";
 
@@ -46,12 +44,9 @@ std::int64_t amount(const Json& value, std::int64_t total) {
 }
 
 bool is_healthy(const Json& pod) {
-    for (const Json& condition : value_at(pod, {"status", "conditions"})) {
-        if (text_at(condition, {"type"}) == "Ready") {
-            return text_at(condition, {"status"}) == "True" && !is_being_deleted(pod);
-        }
-    }
-    return false;
+    const Json& ready =
+        kube::item_named(value_at(pod, {"status", "conditions"}), {"type"}, "Ready");
+    return text_at(ready, {"status"}) == "True" && !is_being_deleted(pod);
 }
 
 bool forbids(const Json& budget, const std::vector<JsonPtr>& pods, const Json& leaving) {

@@ -9,16 +9,9 @@ namespace millrace::kube_operator::local {
 namespace {
 
 using Json = nlohmann::json;
-using kube::text_at;
-using kube::value_at;
 
 std::string image_of(const Json& containers, const std::string& name) {
-    for (const Json& container : containers) {
-        if (text_at(container, {"name"}) == name) {
-            return text_at(container, {"image"});
-        }
-    }
-    return {};
+    return text_at(kube::item_named(containers, {"name"}, name), {"image"});
 }
 
 Json statuses_of(const std::vector<const ContainerMachine*>& machines, const Json& containers) {
