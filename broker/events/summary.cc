@@ -4,6 +4,7 @@
 #include <span>
 #include <tuple>
 
+#include "lib/base/collections.h"
 #include "lib/base/log_levels.h"
 #include "lib/base/unicode.h"
 
@@ -95,11 +96,7 @@ std::vector<std::string> lines_of(const Summary& summary, bool is_short) {
     if (summary.items.size() == 1) {
         return {sentence};
     }
-    std::vector<const Item*> sorted;
-    sorted.reserve(summary.items.size());
-    for (const Item& item : summary.items) {
-        sorted.push_back(&item);
-    }
+    auto sorted = to_vector<const Item*>(summary.items, [](const Item& item) { return &item; });
     // A group can occur several times in a summary, and its events must stay in their order.
     if (sorted.front()->subject.scope != Scope::group) {
         std::ranges::sort(sorted, {},

@@ -2,6 +2,7 @@
 
 #include "coordinator/clients/audit.h"
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/limited_log.h"
 #include "lib/base/log.h"
@@ -101,12 +102,8 @@ void ClientService::finish_end() {
 }
 
 std::vector<ClientConnection*> ClientService::connections() {
-    std::vector<ClientConnection*> result;
-    result.reserve(x_connections.size());
-    for (const auto& [id, connection] : x_connections) {
-        result.push_back(connection.get());
-    }
-    return result;
+    return to_vector<ClientConnection*>(x_connections,
+                                        [](const auto& entry) { return entry.second.get(); });
 }
 
 std::size_t ClientService::without_certificate() const {

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "lib/base/base64.h"
+#include "lib/base/collections.h"
 #include "lib/base/ip_address.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
@@ -331,12 +332,7 @@ bool HttpConfiguration::uses_tls() const {
 }
 
 std::vector<std::string_view> setting_names() {
-    std::vector<std::string_view> names;
-    names.reserve(kSettingRows.size());
-    for (const SettingRow& row : kSettingRows) {
-        names.push_back(row.name);
-    }
-    return names;
+    return to_vector<std::string_view>(kSettingRows, &SettingRow::name);
 }
 
 Result<HttpConfiguration> read_identity(const SettingSource& source, std::string_view prefix) {

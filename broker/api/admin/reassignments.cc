@@ -2,11 +2,11 @@
 #include <map>
 
 #include "broker/api/call/handlers.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::api {
 
 using controller::PartitionOutcome;
-using kafka::ErrorCode;
 
 namespace {
 
@@ -24,11 +24,7 @@ class Topics {
         return partition;
     }
     std::vector<Topic> take() {
-        std::vector<Topic> topics;
-        for (auto& [name, topic] : x_topics) {
-            topics.push_back(std::move(topic));
-        }
-        return topics;
+        return to_vector<Topic>(x_topics, [](auto& entry) { return std::move(entry.second); });
     }
 
  private:

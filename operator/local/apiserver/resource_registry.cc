@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "operator/kube/json_text.h"
@@ -9,9 +10,6 @@
 
 namespace millrace::kube_operator::local {
 namespace {
-
-using kube::text_at;
-using kube::value_at;
 
 std::vector<std::string> texts(const nlohmann::json& list) {
     std::vector<std::string> out;
@@ -68,8 +66,7 @@ ResourcePtr ResourceRegistry::find(std::string_view group, std::string_view vers
 }
 
 ResourcePtr ResourceRegistry::find_stored(std::string_view store_name) const {
-    auto found = x_stored.find(store_name);
-    return found == x_stored.end() ? nullptr : found->second;
+    return value_or(x_stored, store_name, nullptr);
 }
 
 void ResourceRegistry::add_definition(const nlohmann::json& definition) {
@@ -99,11 +96,7 @@ void ResourceRegistry::remove_definition(const nlohmann::json& definition) {
 }
 
 std::vector<ResourcePtr> ResourceRegistry::all() const {
-    std::vector<ResourcePtr> out;
-    for (const auto& [key, resource] : x_resources) {
-        out.push_back(resource);
-    }
-    return out;
+    return to_vector<ResourcePtr>(x_resources, [](const auto& entry) { return entry.second; });
 }
 
 ResourceInfo resource_of_definition(const nlohmann::json& definition,
