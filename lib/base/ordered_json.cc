@@ -78,16 +78,21 @@ void append_json_string(std::string& out, std::string_view text) {
     constexpr std::string_view kEscaped = "\"\\\b\t\n\f\r";
     constexpr std::string_view kLetters = "\"\\btnfr";
     out += '"';
-    for (const char c : text) {
+    const char* plain = text.begin();  // what needs no escape is appended in one piece
+    for (const char& c : text) {
         if (static_cast<unsigned char>(c) >= ' ' && c != '"' && c != '\\') {
-            out += c;
-        } else if (const std::size_t at = kEscaped.find(c); at != std::string_view::npos) {
+            continue;
+        }
+        out += std::string_view(plain, &c);
+        plain = &c + 1;
+        if (const std::size_t at = kEscaped.find(c); at != std::string_view::npos) {
             out += '\\';
             out += kLetters[at];
         } else {
             out += fmt::format("\\u{:04X}", static_cast<int>(c));
         }
     }
+    out += std::string_view(plain, text.end());
     out += '"';
 }
 
