@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "lib/base/saved_text.h"
 #include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::cli {
@@ -85,15 +86,33 @@ void LineInput::read_pieces() {
             end({});
             return;
         }
-        if (!take({x_buffer.get(), static_cast<std::size_t>(count)})) {
-            end(fail(Errc::too_large, fmt::format("a line of more than {} bytes", kLineBytesMax)));
+        const std::string_view piece(x_buffer.get(), static_cast<std::size_t>(count));
+        if (Status taken = x_may_be_utf16 ? take_utf16(piece) : take(piece); !taken) {
+            end(std::move(taken));
             return;
         }
     }
     read_later();
 }
 
-bool LineInput::take(std::string_view piece) {
+Status LineInput::take_utf16(std::string_view piece) {
+    x_utf16 += piece;
+    const bool is_big_endian = x_utf16.starts_with("\xfe\xff");
+    if (!is_big_endian && !x_utf16.starts_with("\xff\xfe")) {
+        x_may_be_utf16 = false;
+        return take(piece);
+    }
+    std::size_t whole = x_utf16.size() / 2 * 2;
+    const auto high_byte = static_cast<unsigned char>(x_utf16[whole - (is_big_endian ? 2 : 1)]);
+    whole -= (high_byte & 0xfc) == 0xd8 ? 2 : 0;  // the first half of a surrogate pair
+    const auto text = decode_saved_text(std::string_view(x_utf16).substr(0, whole));
+    x_utf16.erase(2, whole - 2);
+    return text ? take(*text)
+                : fail(Errc::malformed,
+                       "what follows is UTF-32 or damaged UTF-16; save it as UTF-8");
+}
+
+Status LineInput::take(std::string_view piece) {
     while (!piece.empty() && !x_ended) {
         if (std::exchange(x_after_return, false) && piece.front() == '\n') {
             piece.remove_prefix(1);
@@ -104,12 +123,13 @@ bool LineInput::take(std::string_view piece) {
         const std::string_view part(piece.begin(), stop);
         if (stop == piece.end() || !x_rest.empty()) {
             if (x_rest.size() + part.size() > kLineBytesMax) {
-                return false;
+                return fail(Errc::too_large,
+                            fmt::format("a line of more than {} bytes", kLineBytesMax));
             }
             x_rest += part;
         }
         if (stop == piece.end()) {
-            return true;
+            return {};
         }
         x_after_return = *stop == '\r';
         piece.remove_prefix(part.size() + 1);
@@ -119,7 +139,7 @@ bool LineInput::take(std::string_view piece) {
             x_on_line(std::exchange(x_rest, {}));
         }
     }
-    return true;
+    return {};
 }
 
 void LineInput::end(Status why) {

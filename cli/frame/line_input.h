@@ -20,7 +20,9 @@ class LineInput final : private runtime::Watched {
     // A longer line ends the input with too_large.
     static constexpr std::size_t kLineBytesMax = 64 << 20;
 
-    explicit LineInput(runtime::EpollLoop& loop) : x_loop(loop) {}
+    // With `converts_utf16`, input that begins with its byte order mark is passed on as UTF-8.
+    explicit LineInput(runtime::EpollLoop& loop, bool converts_utf16 = false)
+        : x_loop(loop), x_may_be_utf16(converts_utf16) {}
     ~LineInput() override;
     LineInput(const LineInput&) = delete;
     LineInput& operator=(const LineInput&) = delete;
@@ -37,10 +39,13 @@ class LineInput final : private runtime::Watched {
     void on_events(std::uint32_t events) override;
     void read_pieces();
     void read_later();
-    bool take(std::string_view piece);
+    Status take(std::string_view piece);
+    Status take_utf16(std::string_view piece);
     void end(Status why);
 
     runtime::EpollLoop& x_loop;
+    bool x_may_be_utf16;
+    std::string x_utf16;  // the byte order mark, and the bytes of an incomplete character
     std::function<void(std::string_view)> x_on_line;
     std::function<void(Status)> x_on_end;
     std::unique_ptr<char[]> x_buffer;

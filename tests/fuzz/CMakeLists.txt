@@ -74,6 +74,7 @@ millrace_fuzz_target(operator_rules LINK operator_local nlohmann_json::nlohmann_
 millrace_fuzz_target(operator_api LINK operator_local tests_support nlohmann_json::nlohmann_json)
 millrace_fuzz_target(registry_api LINK registry_api registry_avro)
 millrace_fuzz_target(console LINK console nlohmann_json::nlohmann_json)
+millrace_fuzz_target(record_lines LINK cli_kafka_records)
 millrace_fuzz_target(command_lines LINK cli cli_container)
 
 # Writes the first corpora of the two targets above: codec_corpus <tests/fuzz/corpus>.

@@ -167,6 +167,14 @@ def command_lines():
     return seeds
 
 
+def record_lines():
+    return {"lines": b'{"key":null,"value":"","headers":[{"key_base64":"/w==","value":null}]}\n{"value_base64":"AAE="},\n{"value":',
+            "indented": b'[\n {\n  "value": {"a": [1.50]},\n  "headers": {"a": 1}\n }\n]',
+            "foreign": b'{"offset":1,"ts":2,"headers":["a",null],"payload":"x"}\n[{"offset":1,"key":{"text":"k"},"value":{"base64":"AA"}}]',
+            "controls": "\x1b[2J\x7f\x9b\u202e".encode(), "binary": bytes(range(256)),
+            "options": b"-3\n+3:9\n:end\ns@5\n@-1h30m:now\n@2026-01-31T12:00:00Z:1h\n%k\\x09%s%%\\n\n%"}
+
+
 def zk_client():
     def piece(content):
         return struct.pack(">H", len(content)) + content
@@ -248,4 +256,4 @@ def jwt():
 
 
 TEXTS = {maker.__name__: maker() for maker in (operator_texts, operator_rules, operator_api, command_lines, zk_client, properties_text,
-                                               json_text, csv_text, yaml_text, jwt, bucket_answers)}
+                                               json_text, csv_text, yaml_text, jwt, record_lines, bucket_answers)}

@@ -368,6 +368,7 @@ millrace_interop_test(page_walk.queues 70 ${CMAKE_SOURCE_DIR}/docs/operations/qu
 millrace_interop_test(page_walk.consumer_groups 70 ${CMAKE_SOURCE_DIR}/docs/operations/consumer-groups.md ${BIN} GROUP-EPOCH)
 millrace_interop_test(cli_kafka_4 900 FOREIGN LONG ${BIN})
 millrace_interop_test(saved_files 120 ${BIN})
+millrace_interop_test(record_commands 120 ${BIN})
 millrace_interop_test(cli_file_tools 90 FOREIGN ${BIN} $<TARGET_FILE:zk_sample>)
 millrace_interop_test(dev 120 ${BIN})
 millrace_interop_test(local_bucket 120 ${BIN})

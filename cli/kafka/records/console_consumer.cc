@@ -233,9 +233,7 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options, Random& rando
     PropertySources sources{.file = options.text_or("consumer.config", ""),
                             .pairs = options.all("consumer-property"),
                             .pairs_option = options.spelling("consumer-property")};
-    if (const auto level = options.text("isolation-level")) {
-        sources.pairs.push_back("isolation.level=" + *level);
-    }
+    set_by_options(sources, options, {{"isolation-level", "isolation.level"}});
     const Config properties = TRY(client_properties(ClientKind::consumer, sources));
     ConsumerPlan plan =
         TRY(consumer_plan(*options.text("bootstrap-server"), properties, "console-consumer"));
@@ -255,8 +253,9 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options, Random& rando
         plan.fetch.reset = kafka::OffsetReset::earliest;
     }
     if (const auto partition = TRY(options.number("partition", 0, INT32_MAX))) {
-        plan.partition = static_cast<std::int32_t>(*partition);
-        plan.start = TRY(start_offset(options));
+        const kafka::PartitionId only(static_cast<std::int32_t>(*partition));
+        plan.starts[{*plan.topic, only}] = TRY(start_offset(options));
+        plan.reads_other_partitions = false;
         plan.group.reset();
     } else {
         plan.group = group_options(properties, TRY(chosen_group(options, properties)));
@@ -273,7 +272,7 @@ Result<ConsumerPlan> plan_console_consumer(const Options& options, Random& rando
 }
 
 // Writes records to standard output, those of one turn of the loop together.
-class Printer final : public ConsumerListener {
+class Printer final : public RecordOutput {
  public:
     // skip_unprintable: a message that the format does not fit ends nothing.
     Printer(Formatter formatter, bool skip_unprintable,
@@ -301,18 +300,7 @@ class Printer final : public ConsumerListener {
         if (x_schemas != nullptr) {
             x_schemas->note_pause();
         }
-        return x_output.end_turn();
-    }
-    bool has_backlog() const override { return x_output.has_backlog(); }
-
-    void on_assigned(const kafka::PartitionFetcher::Starts&) override { x_output.limit_waiting(); }
-    void on_committed(const kafka::PartitionFetcher::Positions&, const Status& status) override {
-        if (!status) {
-            fmt::print(stderr,
-                       "WARNING: Messages may be read again, because the commit of their offsets "
-                       "failed: {}\n",
-                       status.error().message);
-        }
+        return RecordOutput::on_records_end();
     }
 
  private:
@@ -326,7 +314,7 @@ class Printer final : public ConsumerListener {
                 return false;
             }
         }
-        const Status printed = append_record(x_output.text(), x_format, partition.partition.value(),
+        const Status printed = append_record(text(), x_format, partition.partition.value(),
                                              timestamp_type, *shown, delivery_count);
         if (!printed) {
             if (!x_skip_unprintable) {
@@ -335,7 +323,7 @@ class Printer final : public ConsumerListener {
             fmt::print(stderr, "{} at offset {}: {}\n", partition.to_string(), record.offset,
                        printed.error().message);
         }
-        TRY(x_output.write_if_large());
+        TRY(write_if_large());
         return printed.has_value();
     }
 
@@ -343,7 +331,6 @@ class Printer final : public ConsumerListener {
     std::unique_ptr<SchemaPrinter> x_schemas;
     bool x_skip_unprintable;
     kafka::AcknowledgeType x_acknowledgement;
-    RecordOutput x_output;
 };
 
 int print_messages(const Invocation& invocation, EventRunner& runner, const ConsumerPlan& plan,

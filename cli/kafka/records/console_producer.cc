@@ -6,7 +6,6 @@
 #include <cstdio>
 
 #include "cli/frame/event_runner.h"
-#include "cli/frame/line_input.h"
 #include "cli/kafka/records/line_format.h"
 #include "cli/kafka/records/load_tools.h"
 #include "cli/kafka/records/producer_run.h"
@@ -97,23 +96,17 @@ Result<ProducerPlan> plan_console_producer(const Options& options) {
     PropertySources sources{.file = options.text_or("producer.config", ""),
                             .pairs = options.all("producer-property"),
                             .pairs_option = options.spelling("producer-property")};
-    constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kSameAs{{
-        {"request-required-acks", "acks"},
-        {"compression-codec", "compression.type"},
-        {"batch-size", "batch.size"},
-        {"timeout", "linger.ms"},
-        {"request-timeout-ms", "request.timeout.ms"},
-        {"max-block-ms", "max.block.ms"},
-        {"max-memory-bytes", "buffer.memory"},
-        {"max-partition-memory-bytes", "batch.size"},
-        {"message-send-max-retries", "retries"},
-        {"retry-backoff-ms", "retry.backoff.ms"},
-    }};
-    for (const auto& [option, key] : kSameAs) {
-        if (const auto value = options.text(option)) {
-            sources.pairs.push_back(fmt::format("{}={}", key, *value));
-        }
-    }
+    set_by_options(sources, options,
+                   {{"request-required-acks", "acks"},
+                    {"compression-codec", "compression.type"},
+                    {"batch-size", "batch.size"},
+                    {"timeout", "linger.ms"},
+                    {"request-timeout-ms", "request.timeout.ms"},
+                    {"max-block-ms", "max.block.ms"},
+                    {"max-memory-bytes", "buffer.memory"},
+                    {"max-partition-memory-bytes", "batch.size"},
+                    {"message-send-max-retries", "retries"},
+                    {"retry-backoff-ms", "retry.backoff.ms"}});
     const Config properties = TRY(client_properties(ClientKind::producer, sources));
     const std::string bootstrap = TRY(bootstrap_option(options));
     ProducerPlan plan =
@@ -125,107 +118,48 @@ Result<ProducerPlan> plan_console_producer(const Options& options) {
 }
 
 // From lines to the producer.
-class LineSender {
- public:
-    // The encoder is null if lines are sent as they are.
-    LineSender(EventRunner& runner, kafka::Producer& producer, LineFormat format,
-               SchemaEncoder* encoder)
-        : x_runner(runner),
-          x_producer(producer),
-          x_format(std::move(format)),
-          x_encoder(encoder),
-          x_input(runner.loop()),
-          x_prompting(::isatty(STDIN_FILENO) == 1) {}
+struct LineSender {
+    kafka::Producer& producer;
+    const LineFormat& format;
+    SchemaEncoder* encoder;  // null if lines are sent as they are
+    bool is_prompting = ::isatty(STDIN_FILENO) == 1;
+    bool is_utf8 = true;  // all lines so far
 
-    // Until the end of the input or an interruption, and everything is answered. Returns the exit code.
-    int run() {
-        x_input.start([this](std::string_view line) { take(line); },
-                      [this](const Status& why) {
-                          if (!why) {
-                              complain(why.error().message);
-                          }
-                      });
-        prompt();
-        x_runner.run_until(
-            [this] { return x_input.ended() || x_broken || x_runner.interrupted() != 0; });
-        x_runner.loop().run_turn(Duration{});  // takes a signal that has ended a registration
-        x_producer.flush();
-        x_runner.run_until([this] { return x_producer.idle(); });
-        if (x_runner.interrupted() != 0) {
-            return exit_of_signals + x_runner.interrupted();
-        }
-        return x_broken || x_producer.lost() > 0 ? exit_failed : exit_ok;
-    }
-
-    void on_progress() {
-        if (!x_producer.full()) {
-            x_input.resume();
-        }
-    }
-
- private:
-    void take(std::string_view line) {
-        if (x_broken) {
-            return;
-        }
-        ++x_lines;
-        if (x_encoder != nullptr && x_lines == 1 && line.starts_with("\xef\xbb\xbf")) {
+    Status operator()(std::string_view line, std::uint64_t number) {
+        if (encoder != nullptr && number == 1 && line.starts_with("\xef\xbb\xbf")) {
             line.remove_prefix(3);
         }
-        if (x_encoder != nullptr && line.empty() && x_format.null_marker != "") {
+        if (encoder != nullptr && line.empty() && format.null_marker != "") {
             prompt();
-            return;
+            return {};
         }
-        if (const auto warning = x_lines == 1 ? encoding_warning(line) : std::nullopt) {
+        if (const auto warning = number == 1 ? encoding_warning(line) : std::nullopt) {
             fmt::print(stderr, "WARNING: {}\n", *warning);
         }
-        if (x_encoder == nullptr && x_is_utf8 && !unicode::is_ascii(line) &&
-            !unicode::is_utf8(line)) {
-            x_is_utf8 = false;
+        if (encoder == nullptr && is_utf8 && !unicode::is_ascii(line) && !unicode::is_utf8(line)) {
+            is_utf8 = false;
             fmt::print(stderr,
                        "WARNING: line {} is not UTF-8; such bytes are sent unchanged, while Apache "
                        "Kafka's tool replaces them with U+FFFD\n",
-                       x_lines);
+                       number);
         }
-        auto message = message_of(x_format, line, x_lines);
-        if (message && x_encoder != nullptr) {
-            message = with_context(fmt::format("Line {} was not sent", x_lines),
-                                   x_encoder->encode(std::move(*message)));
+        kafka::Message message = TRY(message_of(format, line, number));
+        if (encoder != nullptr) {
+            message = TRY(with_context(fmt::format("Line {} was not sent", number),
+                                       encoder->encode(std::move(message))));
         }
-        if (!message) {
-            complain(message.error().message);
-            return;
-        }
-        if (const Status added = x_producer.add(*message); !added) {
+        if (const Status added = producer.add(message); !added) {
             fmt::print(stderr, "{}\n", added.error().message);
         }
-        if (x_producer.full()) {
-            x_input.pause();
-        }
         prompt();
-    }
-
-    void complain(std::string_view message) {
-        fmt::print(stderr, "{}\n", message);
-        x_broken = true;
-        x_input.pause();
+        return {};
     }
 
     void prompt() const {
-        if (x_prompting) {
+        if (is_prompting) {
             print_now(">");
         }
     }
-
-    EventRunner& x_runner;
-    kafka::Producer& x_producer;
-    LineFormat x_format;
-    SchemaEncoder* x_encoder;
-    LineInput x_input;
-    bool x_prompting;
-    bool x_broken = false;
-    bool x_is_utf8 = true;  // all lines so far
-    std::uint64_t x_lines = 0;
 };
 
 // `tool` is that of the program's name, or null.
@@ -237,7 +171,7 @@ int produce_as(const Usage& usage, const SchemaTool* tool, const Invocation& inv
         TRY(require_options(options, {"topic"}));
         const auto reader = options.text("line-reader");
         SchemaProperties schemas(reader ? schema_tool_of(*reader, "MessageReader") : tool);
-        LineFormat format = TRY(line_format(options, schemas));
+        const LineFormat format = TRY(line_format(options, schemas));
         const std::unique_ptr<RegistrySession> session = TRY(schemas.open_for_producer());
         ProducerPlan plan = TRY(plan_console_producer(options));
         EventRunner runner;
@@ -253,17 +187,15 @@ int produce_as(const Usage& usage, const SchemaTool* tool, const Invocation& inv
         }
         runner.loop().run_turn(
             Duration{});  // reads the clock, since the registry may have been slow
-        LineSender* sender = nullptr;
-        ProducerRun run(
-            runner, std::move(plan),
-            {.on_progress = [&sender] { sender->on_progress(); },
-             .on_loss = [](const std::string& why) { fmt::print(stderr, "{}\n", why); }});
+        ProducerRun run(runner, std::move(plan), {.on_loss = [](const std::string& why) {
+                            fmt::print(stderr, "{}\n", why);
+                        }});
         if (const Status started = run.start(); !started || runner.interrupted() != 0) {
             return exit_code_of(invocation, started, runner.interrupted());
         }
-        LineSender lines(runner, run.producer(), std::move(format), encoder->get());
-        sender = &lines;
-        return lines.run();
+        const LineSender sender{run.producer(), format, encoder->get()};
+        sender.prompt();
+        return run.send_lines(sender);
     });
 }
 

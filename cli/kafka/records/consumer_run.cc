@@ -124,7 +124,11 @@ ConsumerRun::ConsumerRun(EventRunner& runner, ConsumerPlan plan, ConsumerListene
                      [this](const auto& partition, auto timestamp_type, const auto& record) {
                          return take(partition, timestamp_type, record);
                      },
-                 .on_failure = [this](const Error& error) { finish(fail(error)); }}) {
+                 .on_failure = [this](const Error& error) { finish(fail(error)); },
+                 .on_end = [this] { finish({}); }}) {
+    if (x_plan.ends) {
+        x_fetcher.stop_at(*x_plan.ends, x_plan.cluster.connection.request_timeout);
+    }
     if (x_plan.share) {
         make_share_consumer();
     } else if (x_plan.group) {
@@ -324,14 +328,15 @@ Status ConsumerRun::use_topics(const kafka::MetadataResponse& response) {
         x_member->subscribe(x_topics);
         return {};
     }
-    if (x_plan.partition) {
-        const kafka::TopicPartition only{*x_plan.topic, kafka::PartitionId(*x_plan.partition)};
-        if (!starts.contains(only)) {
-            return fail(Errc::not_found, fmt::format("there is no partition {}", only.to_string()));
+    for (const auto& [partition, start] : x_plan.starts) {
+        if (!starts.contains(partition)) {
+            return fail(Errc::not_found, "there is no partition " + partition.to_string());
         }
-        starts = {{only, x_plan.start}};
     }
-    x_fetcher.add(starts);
+    x_fetcher.add(x_plan.starts);
+    if (x_plan.reads_other_partitions) {
+        x_fetcher.add(starts);
+    }
     return {};
 }
 

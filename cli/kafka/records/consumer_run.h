@@ -23,9 +23,10 @@ struct ConsumerPlan {
     kafka::ClusterClientOptions cluster;
     std::optional<std::string> topic;  // absent: every topic that `include` matches
     std::optional<kafka::JavaPattern> include;
-    bool exclude_internal = true;              // from what it matches
-    std::optional<std::int32_t> partition;     // this one only
-    std::int64_t start = -1;                   // of `partition`; -1 latest, -2 earliest
+    bool exclude_internal = true;                            // from what it matches
+    kafka::PartitionFetcher::Starts starts;                  // without a group
+    bool reads_other_partitions = true;                      // than those of `starts`
+    std::optional<kafka::PartitionFetcher::Positions> ends;  // at which the run ends
     std::optional<kafka::GroupOptions> group;  // absent: every partition, without a group
     // The classic protocol is used, with a warning, if the cluster lacks the group's protocol.
     bool may_fall_back = false;
@@ -77,6 +78,8 @@ class ConsumerRun {
 
     // Until the messages, the time or a signal end it.
     Status run();
+    // Ends run(). A record that the listener is taking still counts as read.
+    void finish(Status why);
     // After run(): commits and leaves the group, if there is one.
     void close();
     std::uint64_t messages() const { return x_messages; }
@@ -99,7 +102,6 @@ class ConsumerRun {
     bool end_records();
     kafka::PartitionFetcher::Positions positions_to_commit();
     void watch_timeout();
-    void finish(Status why);
     bool over() const { return x_end.has_value() || x_runner.interrupted() != 0; }
 
     ConsumerPlan x_plan;

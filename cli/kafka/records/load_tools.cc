@@ -1,10 +1,13 @@
 #include "cli/kafka/records/load_tools.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 
 #include "cli/frame/input_file.h"
+#include "lib/base/collections.h"
 #include "lib/base/properties.h"
 
 namespace millrace::cli {
@@ -40,6 +43,26 @@ Status set_properties(const std::optional<std::string>& file, const std::vector<
     return {};
 }
 
+void set_by_options(PropertySources& sources, const Options& options, OptionProperties names) {
+    for (const auto& [option, key] : names) {
+        if (const auto value = options.text(option)) {
+            std::erase_if(sources.pairs, [&key](const std::string& pair) {
+                return split_pair(pair).first == key;
+            });
+            sources.pairs.push_back(fmt::format("{}={}", key, *value));
+        }
+    }
+}
+
+Result<std::set<std::string>> named_topics(const Options& options) {
+    auto topics = to_set<std::string>(options.operands());
+    topics.merge(to_set<std::string>(options.all("topic")));
+    if (topics.empty()) {
+        return fail(Errc::invalid_argument, "name a topic; 'millrace topics list' shows them");
+    }
+    return topics;
+}
+
 Status require_options(const Options& options, std::initializer_list<std::string_view> names) {
     for (const std::string_view name : names) {
         if (!options.has(name)) {
@@ -60,6 +83,16 @@ Result<std::string> bootstrap_option(const Options& options) {
 void print_now(std::string_view text) {
     fmt::print("{}", text);
     std::fflush(stdout);
+}
+
+void exit_at_signals() {
+    for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+        const auto before =
+            std::signal(number, [](int taken) { ::_exit(exit_of_signals + taken); });
+        if (number == SIGHUP && before == SIG_IGN) {
+            std::signal(number, SIG_IGN);  // nohup
+        }
+    }
 }
 
 int exit_code_of(const Invocation& invocation, const Status& end, int signal) {

@@ -3,9 +3,11 @@
 
 #include <functional>
 #include <initializer_list>
+#include <set>
 #include <string_view>
 
 #include "cli/frame/command.h"
+#include "cli/kafka/connection/client_properties.h"
 
 namespace millrace::cli {
 
@@ -34,6 +36,13 @@ int run_tool(const Usage& usage, const Invocation& invocation,
 Status set_properties(const std::optional<std::string>& file, const std::vector<std::string>& pairs,
                       const std::function<Status(std::string_view, std::string_view)>& set);
 
+// Each pair is an option, and the client property that it sets if it is given.
+using OptionProperties = std::initializer_list<std::pair<std::string_view, std::string_view>>;
+void set_by_options(PropertySources& sources, const Options& options, OptionProperties names);
+
+// The operands and the values of --topic. Errors: invalid_argument if there is none.
+Result<std::set<std::string>> named_topics(const Options& options);
+
 // Errors: invalid_argument, with the first of the options that is absent.
 Status require_options(const Options& options, std::initializer_list<std::string_view> names);
 
@@ -42,6 +51,9 @@ Result<std::string> bootstrap_option(const Options& options);
 
 // Writes to standard output at once: programs follow these tools through pipes.
 void print_now(std::string_view text);
+
+// From now on INT, TERM and HUP end the process at once, with their exit codes.
+void exit_at_signals();
 
 // The exit code of a run that ended so, or by this signal (0: none). An error is printed.
 int exit_code_of(const Invocation& invocation, const Status& end, int signal);

@@ -239,11 +239,7 @@ Status measure(EventRunner& runner, const ProducerPerfPlan& plan, Payloads& payl
         return fail(Errc::io_error,
                     fmt::format("{} of {} messages were not acknowledged", lost, sent));
     }
-    if (const Status& ended = run.transaction_status(); !ended) {
-        return fail(ended.error().code, fmt::format("The last transaction was not committed: {}",
-                                                    ended.error().message));
-    }
-    return {};
+    return with_context("The last transaction was not committed", run.transaction_status());
 }
 
 }  // namespace

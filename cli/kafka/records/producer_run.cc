@@ -4,6 +4,9 @@
 
 #include <memory>
 
+#include "cli/frame/command.h"
+#include "cli/frame/line_input.h"
+
 namespace millrace::cli {
 namespace {
 
@@ -113,11 +116,7 @@ Status ProducerRun::start() {
         return fail(Errc::timed_out, fmt::format("Topic {} not present in metadata after {} ms.",
                                                  topic, to_millis(x_plan.topic_wait)));
     }
-    if (const Status& status = **started; !status) {
-        return fail(status.error().code,
-                    fmt::format("Topic {}: {}", topic, status.error().message));
-    }
-    return {};
+    return with_context("Topic " + topic, **started);
 }
 
 std::int64_t ProducerRun::send(const Pace& pace, const std::function<void(std::int64_t)>& add) {
@@ -154,14 +153,42 @@ std::int64_t ProducerRun::send(const Pace& pace, const std::function<void(std::i
     return number;
 }
 
+int ProducerRun::send_lines(const std::function<Status(std::string_view, std::uint64_t)>& take,
+                            bool converts_utf16) {
+    LineInput input(x_runner.loop(), converts_utf16);
+    std::uint64_t lines = 0;
+    bool is_broken = false;
+    const auto note = [&](const Status& status) {
+        if (!status && !std::exchange(is_broken, true)) {
+            fmt::print(stderr, "{}\n", status.error().message);
+        }
+        if (is_broken || x_producer.full()) {
+            input.pause();
+        }
+    };
+    input.start(
+        [&](std::string_view line) { note(is_broken ? Status() : take(line, ++lines)); },
+        [&](const Status& end) { note(with_context(fmt::format("line {}", lines + 1), end)); });
+    x_runner.run_until([&] {
+        if (!x_producer.full()) {
+            input.resume();
+        }
+        return input.ended() || is_broken || interrupted();
+    });
+    input.pause();
+    x_runner.loop().run_turn(Duration{});  // takes a signal that has ended a registration
+    const bool is_complete = drain() && !is_broken;
+    return interrupted() ? exit_of_signals + x_runner.interrupted()
+           : is_complete ? exit_ok
+                         : exit_failed;
+}
+
 bool ProducerRun::drain() {
     x_producer.flush();
     x_runner.run_until([this] { return x_producer.idle(); });
     if (x_plan.producer.transactional_id) {
-        std::optional<Status> ended;
-        x_producer.end_transaction([&](Status status) { ended = std::move(status); });
-        x_runner.run_until([&] { return ended.has_value(); });
-        x_transaction_status = std::move(*ended);
+        x_transaction_status =
+            x_runner.await<Status>([this](auto then) { x_producer.end_transaction(then); });
     }
     return x_transaction_status && x_producer.lost() == 0;
 }

@@ -43,6 +43,11 @@ class ProducerRun {
     // After start(). Calls add with 0, 1, 2, … whenever a message is due and the buffer has room, until the last one or a signal.
     // Then waits for all outcomes, and returns the number of calls.
     std::int64_t send(const Pace& pace, const std::function<void(std::int64_t)>& add);
+    // After start(). Passes the lines of standard input and their numbers to `take` while the
+    // buffer has room, until their end, a signal or an error, which is printed. Then waits for all
+    // outcomes, and returns the exit code.
+    int send_lines(const std::function<Status(std::string_view, std::uint64_t)>& take,
+                   bool converts_utf16 = false);
     // Why a transaction could not be ended. Sending stops at that, and at an abort.
     const Status& transaction_status() const { return x_transaction_status; }
     kafka::Producer& producer() { return x_producer; }

@@ -1,5 +1,6 @@
 #include "cli/kafka/records/record_output.h"
 
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,16 +25,25 @@ std::string_view piece_for_pipe(std::string_view text) {
 
 }  // namespace
 
-void RecordOutput::limit_waiting() {
+void RecordOutput::on_assigned(const kafka::PartitionFetcher::Starts&) {
     struct stat info{};
     x_is_waiting_limited = ::fstat(STDOUT_FILENO, &info) == 0 && !S_ISREG(info.st_mode);
+}
+
+void RecordOutput::on_committed(const kafka::PartitionFetcher::Positions&, const Status& status) {
+    if (!status) {
+        fmt::print(stderr,
+                   "WARNING: Messages may be read again, because the commit of their offsets "
+                   "failed: {}\n",
+                   status.error().message);
+    }
 }
 
 Status RecordOutput::write_if_large() {
     return x_text.size() >= kLargeOutputBytes ? write() : Status{};
 }
 
-Status RecordOutput::end_turn() {
+Status RecordOutput::on_records_end() {
     Status written = write();
     x_wait_left = kWaitInTurnMax;
     return written;

@@ -5,21 +5,23 @@
 
 #include <string>
 
-#include "lib/base/result.h"
+#include "cli/kafka/records/consumer_run.h"
 
 namespace millrace::cli {
 
-class RecordOutput {
+class RecordOutput : public ConsumerListener {
  public:
     // From now on, text stays in a backlog once a turn of the loop has waited 500 ms for the
     // reader. A member of a group needs its loop for heartbeats.
-    void limit_waiting();
+    void on_assigned(const kafka::PartitionFetcher::Starts& starts) override;
+    void on_committed(const kafka::PartitionFetcher::Positions& positions,
+                      const Status& status) override;
+    bool has_backlog() const override { return x_has_backlog; }
 
     std::string& text() { return x_text; }
     // Both fail with io_error.
     Status write_if_large();
-    Status end_turn();
-    bool has_backlog() const { return x_has_backlog; }
+    Status on_records_end() override;
 
  private:
     static constexpr timeval kWaitInTurnMax{.tv_sec = 0, .tv_usec = 500'000};

@@ -67,6 +67,11 @@ Result<registry::RecordSchema> RegistrySession::parse(const registry::Content& c
     return TRY(await<registry::LoadedSchema>(start)).schema;
 }
 
+bool is_unanswered(const Error& error) {
+    return registry::is_outage(error) || error.code == Errc::invalid_argument ||
+           error.code == Errc::shutting_down;
+}
+
 int signal_behind(const Error& error, EventRunner& runner) {
     if (error.code != Errc::shutting_down) {
         return 0;

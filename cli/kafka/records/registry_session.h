@@ -36,6 +36,9 @@ class RegistrySession {
     bool x_has_paused = false;
 };
 
+// Whether a call has failed because of the registry, the login or a signal, and not its schema.
+bool is_unanswered(const Error& error);
+
 // The signal that has interrupted a call with this error, or 0. It turns the tool's loop.
 int signal_behind(const Error& error, EventRunner& runner);
 

@@ -1,9 +1,7 @@
 // kafka-replica-verification.sh: checks that all replicas of a partition have the same batches.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <array>
-#include <csignal>
 #include <cstdio>
 
 #include "cli/kafka/connection/admin_session.h"
@@ -109,8 +107,7 @@ class Verifier {
     }
 
     Status find_partitions() {
-        for (const auto& topic :
-             TRY(fetch_metadata(x_session.runner(), x_session.cluster(), {})).topics) {
+        for (const auto& topic : TRY(x_session.metadata()).topics) {
             const std::string name = topic.name.value_or("");
             if (!TRY(x_settings.topics.matches(name))) {
                 continue;
@@ -137,11 +134,8 @@ class Verifier {
         for (const std::int64_t time : {x_settings.start_time, kLatestTimestamp}) {
             for (const auto& [partition, found] :
                  x_session.offsets(std::exchange(open, {}), time)) {
-                if (!found) {
-                    return fail(found.error().code, fmt::format("{}: {}", partition.to_string(),
-                                                                found.error().message));
-                }
-                x_partitions.at(partition).offset = found->offset;
+                x_partitions.at(partition).offset =
+                    TRY(with_context(partition.to_string(), found)).offset;
                 if (found->offset < 0) {
                     open.push_back(partition);
                 }
@@ -270,9 +264,7 @@ int replica_verification(const Invocation& invocation) {
         Settings settings = TRY(settings_of(options));
         const auto session = TRY(AdminSession::open(options));
         // Every line is flushed and there is nothing to close, so a signal ends the tool at once.
-        for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
-            std::signal(number, [](int received) { ::_exit(exit_of_signals + received); });
-        }
+        exit_at_signals();
         return failure(invocation, Verifier(*session, std::move(settings)).run().error().message);
     });
 }

@@ -76,11 +76,10 @@ Result<std::string> SchemaPrinter::fill(Column& column, std::string_view topic,
         x_session->schema_of({framed->id, registry::topic_subject(topic, column.part)});
     if (schema) {
         column.long_misses = 0;
-    } else if (const Errc code = schema.error().code; may_be_long && code == Errc::not_found) {
+    } else if (may_be_long && schema.error().code == Errc::not_found) {
         ++column.long_misses;
         return fill_plain(column, *data, skips_misfits);
-    } else if (registry::is_outage(schema.error()) || code == Errc::invalid_argument ||
-               code == Errc::shutting_down) {
+    } else if (is_unanswered(schema.error())) {
         return fail(schema.error());
     }
     auto decoded =

@@ -219,19 +219,11 @@ Result<ConsumerPlan> read_plan(const Options& options) {
         sources.pairs.insert(sources.pairs.end(),
                              {"session.timeout.ms=30000", "partition.assignment.strategy=range"});
     }
-    constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kSameAs{{
-        {"session-timeout", "session.timeout.ms"},
-        {"assignment-strategy", "partition.assignment.strategy"},
-        {"group-instance-id", "group.instance.id"},
-        {"group-remote-assignor", "group.remote.assignor"},
-    }};
-    for (const auto& [option, key] : kSameAs) {
-        if (const auto value = options.text(option)) {
-            std::erase_if(sources.pairs,
-                          [&key](const std::string& pair) { return pair.starts_with(key); });
-            sources.pairs.push_back(fmt::format("{}={}", key, *value));
-        }
-    }
+    set_by_options(sources, options,
+                   {{"session-timeout", "session.timeout.ms"},
+                    {"assignment-strategy", "partition.assignment.strategy"},
+                    {"group-instance-id", "group.instance.id"},
+                    {"group-remote-assignor", "group.remote.assignor"}});
     const Config properties = TRY(client_properties(ClientKind::consumer, sources));
     ConsumerPlan plan =
         TRY(consumer_plan(bootstrap, properties, fmt::format("consumer-{}-1", group)));

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/collections.h"
 #include "lib/kafka/message_set.h"
 #include "lib/kafka/record_batch.h"
 
@@ -54,6 +55,33 @@ std::int64_t PartitionFetcher::reset_target() const {
     return x_options.reset == OffsetReset::earliest ? kEarliest : kLatest;
 }
 
+void PartitionFetcher::stop_at(Positions ends, Duration patience) {
+    if (!std::exchange(x_ends, std::move(ends))) {
+        watch_progress(patience);
+    }
+}
+
+const TopicPartition* PartitionFetcher::first_unfinished() const {
+    const auto found = std::ranges::find_if(
+        x_partitions, [](const auto& entry) { return entry.second.position < entry.second.end; });
+    return found == x_partitions.end() ? nullptr : &found->first;
+}
+
+// It counts its own ticks, so that the time for which on_record blocks the loop does not count.
+void PartitionFetcher::watch_progress(Duration patience) {
+    const TopicPartition* const awaited = x_paused ? nullptr : first_unfinished();
+    x_stalled = awaited == nullptr ? Duration() : x_stalled + 1s;
+    if (awaited == nullptr || x_stalled <= patience) {
+        x_loop.run_after(1s, [this, patience] { watch_progress(patience); });
+        return;
+    }
+    x_events.on_failure(
+        {Errc::timed_out,
+         fmt::format("{} was not read to its end, because no record has arrived for {} ms; check "
+                     "that it exists and that its leader can be reached",
+                     awaited->to_string(), to_millis(patience))});
+}
+
 void PartitionFetcher::assign(Starts starts) {
     ++x_assignment;
     x_partitions.clear();
@@ -68,6 +96,7 @@ void PartitionFetcher::add(const Starts& starts) {
         if (!is_new) {
             continue;
         }
+        entry->second.end = x_ends ? value_or(*x_ends, partition, 0) : INT64_MAX;
         if (start && *start >= 0) {
             entry->second.position = start;
         } else if (!start && x_options.reset == OffsetReset::none) {
@@ -125,10 +154,17 @@ void PartitionFetcher::pump() {
     if (x_paused || !take_held()) {
         return;
     }
+    if (!x_partitions.empty() && first_unfinished() == nullptr) {
+        x_events.on_end();
+        return;
+    }
     std::map<BrokerId, std::vector<TopicPartition>> by_leader;
     for (const auto& [partition, state] : x_partitions) {
         if (!state.position) {
             look_up(partition);
+            continue;
+        }
+        if (state.position >= state.end) {
             continue;
         }
         const BrokerId leader = x_cluster.view().leader(partition);
@@ -300,6 +336,7 @@ bool PartitionFetcher::take_records(const TopicPartition& of, Partition& state,
     AbortedTransactions aborted(partition);
     BytesView rest = partition.records.bytes;
     while (!rest.empty()) {
+        x_stalled = {};
         const FormatRun run = first_format_run(rest);
         rest = rest.subspan(run.bytes.size());
         const bool goes_on = run.is_message_set ? take_messages(of, state, run.bytes)
@@ -328,7 +365,7 @@ bool PartitionFetcher::take_messages(const TopicPartition& of, Partition& state,
 bool PartitionFetcher::take_batches(const TopicPartition& of, Partition& state, BytesView bytes,
                                     AbortedTransactions& aborted) {
     BatchReader batches(bytes);
-    while (batches.next()) {
+    while (state.position < state.end && batches.next()) {
         const BatchView& batch = batches.batch();
         const bool skipped =
             (x_options.committed_only && aborted.covers(batch)) || batch.is_control();
@@ -336,7 +373,7 @@ bool PartitionFetcher::take_batches(const TopicPartition& of, Partition& state, 
             return false;
         }
         // The last offsets of a batch may have been compacted away.
-        state.position = std::max(*state.position, batch.next_offset().value());
+        state.advance(batch.next_offset().value());
     }
     if (!batches.status()) {
         x_events.on_failure(batches.status().error());
@@ -366,8 +403,9 @@ bool PartitionFetcher::take_batch(const TopicPartition& of, Partition& state,
 
 bool PartitionFetcher::take_record(const TopicPartition& of, Partition& state, TimestampType type,
                                    const Record& record) {
-    if (record.offset < *state.position) {
-        return true;  // the batch began before the position
+    if (record.offset < *state.position || record.offset >= state.end) {
+        state.advance(record.offset);
+        return true;  // the batch begins before the position, or goes on after the end
     }
     const std::uint64_t assignment = x_assignment;
     if (!x_events.on_record(of, type, record)) {
@@ -388,7 +426,7 @@ void PartitionFetcher::refresh_later() {
         return;
     }
     x_refreshing = true;
-    x_loop.run_after(kRefreshDelay, [this] {
+    x_loop.run_after(std::exchange(x_refresh_delay, kRefreshDelay), [this] {
         std::set<std::string> topics;
         for (const auto& [partition, state] : x_partitions) {
             topics.insert(partition.topic);

@@ -1,6 +1,7 @@
 // Reads partitions from their leaders, one fetch at a time and broker, and shows the records in order.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -40,11 +41,16 @@ class PartitionFetcher {
         std::function<bool(const TopicPartition&, TimestampType, const Record&)> on_record;
         // What no retry can mend.
         std::function<void(const Error&)> on_failure;
+        // There are partitions, and each is at the offset of stop_at. It may be called repeatedly.
+        std::function<void()> on_end = [] {};
     };
 
     PartitionFetcher(runtime::Loop& loop, ClusterClient& cluster, FetchOptions options,
                      Events events);
 
+    // Partitions that are added from now on are read only up to these offsets, and not at all
+    // without one. It is a failure if none of the remaining records arrives for `patience`.
+    void stop_at(Positions ends, Duration patience);
     // Replaces all partitions.
     void assign(Starts starts);
     // Adds partitions that are not read yet.
@@ -64,6 +70,9 @@ class PartitionFetcher {
         std::optional<std::int64_t> position;
         std::int64_t wanted = 0;  // to look up when there is no position: -1 or -2
         bool looking_up = false;
+        std::int64_t end = INT64_MAX;
+
+        void advance(std::int64_t to) { position = std::max(*position, std::min(to, end)); }
     };
     using Response = FetchResponse;
     // The records of a response that were not all taken.
@@ -74,6 +83,8 @@ class PartitionFetcher {
     };
 
     std::int64_t reset_target() const;
+    const TopicPartition* first_unfinished() const;
+    void watch_progress(Duration patience);
     void pump_later();
     void pump();
     void look_up(const TopicPartition& partition);
@@ -103,6 +114,9 @@ class PartitionFetcher {
     std::deque<Held> x_held;
     std::set<BrokerId> x_busy;       // brokers with a fetch under way
     std::uint64_t x_assignment = 0;  // answers of an earlier one are thrown away
+    std::optional<Positions> x_ends;
+    Duration x_stalled{};
+    Duration x_refresh_delay{};  // none before the leaders are first looked up
     bool x_paused = false;
     bool x_pump_scheduled = false;
     bool x_refreshing = false;

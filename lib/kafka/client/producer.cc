@@ -160,7 +160,6 @@ void Producer::add_to_transaction() {
         for (std::size_t i = 0; i < x_partitions.size(); ++i) {
             pump(i);
         }
-        x_events.on_progress();
     };
     x_cluster.call<AddPartitionsToTxnRequest>(
         coordinator(),
@@ -210,13 +209,18 @@ Status Producer::add(const Message& message) {
                                 "which is the value of the max.request.size configuration.",
                                 size + kBatchHeaderSize, x_options.request_bytes_max));
     }
-    const std::size_t index = choose(message);
+    const std::size_t index = message.partition ? *message.partition : choose(message);
+    if (index >= partitions()) {
+        ++x_lost;
+        return fail(Errc::not_found, fmt::format("the topic {} has no partition {}; its last is {}",
+                                                 x_options.topic, index, partitions() - 1));
+    }
     Partition& partition = x_partitions[index];
     if (partition.open != nullptr && partition.open->size() + size > x_options.batch_bytes) {
         close_batch(index);
         pump(index);  // a full batch does not linger
         // A message without a key goes on elsewhere.
-        if (is_sticky(message) && index != x_sticky) {
+        if (!message.partition && is_sticky(message) && index != x_sticky) {
             return add(message);
         }
     }
@@ -388,7 +392,6 @@ void Producer::renew_id() {
             }
             pump(i);
         }
-        x_events.on_progress();
     });
 }
 
@@ -496,7 +499,6 @@ void Producer::finish(std::size_t index, const std::optional<SendError>& error,
     } else if (partition.open != nullptr) {
         schedule(index);
     }
-    x_events.on_progress();
 }
 
 // Takes the oldest batch of the partition out of the buffer and reports it.

@@ -49,6 +49,7 @@ struct Message {
     std::vector<RecordHeader> headers;
     std::optional<std::int64_t> timestamp;  // ms since 1970; absent: now
     std::int64_t tag = 0;                   // the caller's; comes back in the outcome of its batch
+    std::optional<std::size_t> partition;   // absent: the partitioner chooses
 };
 
 // Why messages were not acknowledged.
@@ -70,8 +71,6 @@ struct BatchOutcome {
 class Producer {
  public:
     struct Events {
-        // A batch has been answered.
-        std::function<void()> on_progress = [] {};
         // One sentence; a batch is given up.
         std::function<void(const std::string&)> on_loss = [](const std::string&) {};
         // Once for each batch. Must not add messages.
@@ -83,7 +82,9 @@ class Producer {
     // Looks the topic up, which may create it. Errors: as the brokers say.
     void start(std::move_only_function<void(Status)> then);
 
-    // After start. Errors: too_large.
+    // After start.
+    std::size_t partitions() const { return x_partitions.size(); }
+    // After start. Errors: too_large, and not_found for a partition that the topic lacks.
     Status add(const Message& message);
     bool full() const { return x_buffered >= x_options.buffer_bytes; }
     // No batch waits for company any more.

@@ -64,8 +64,7 @@ struct World {
             loop, cluster,
             ProducerOptions{
                 .topic = "t", .retries_most = 3, .idempotent = idempotent, .delivery_timeout = 1s},
-            Producer::Events{.on_progress = [] {},
-                             .on_loss = [this](const std::string& why) { losses += why + "\n"; },
+            Producer::Events{.on_loss = [this](const std::string& why) { losses += why + "\n"; },
                              .on_outcome = [this](const BatchOutcome& outcome) { note(outcome); }});
         std::optional<Status> started;
         producer->start([&](Status status) { started = std::move(status); });
