@@ -12,7 +12,7 @@
 namespace millrace::broker::api {
 
 // Reading the CPU time is a system call, which a busy broker must not make for each request.
-inline constexpr Duration kLocalTimePause = 10ms;
+inline constexpr Duration kLocalTimePause = 40ms;
 
 struct ApiStatistics {
     std::map<std::int16_t, std::uint64_t> by_version;
