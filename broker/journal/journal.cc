@@ -11,9 +11,8 @@ namespace {
 constexpr Duration kRoomPause = 50ms;
 // A log with this much in one round syncs its own file: writing it twice would cost more.
 constexpr std::uint64_t kBypassBytes = 64 << 10;
-// Eight busy logs count as many. The number falls with the bypass limit, so that small
-// journals take the same paths.
-constexpr std::uint64_t kBypassBytesPerLog = kBypassBytes / 8;
+// A batch counts as full from this part of that limit on.
+constexpr std::size_t kFullBatchParts = 8;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
 constexpr Duration kCheckpointInterval = 30s;
@@ -71,8 +70,19 @@ std::uint64_t Journal::tail() const {
     return x_pins.empty() ? x_space.next_sequence() : x_pins.begin()->first.first;
 }
 
-void Journal::appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces) {
-    const bool may_stage = takes_appends() && x_staged_bytes < x_staged_bytes_max;
+void Journal::appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces,
+                       std::size_t batches) {
+    bool may_stage = takes_appends() && x_staged_bytes < x_staged_bytes_max;
+    std::size_t bytes = 0;
+    for (const SharedBytes& piece : pieces) {
+        bytes += piece.size();
+    }
+    if (bytes * kFullBatchParts >= batches * x_bypass_bytes) {
+        const bool was_waiting = std::exchange(log->x_bulk_end, stretch.end_offset).has_value();
+        x_bulk_logs += was_waiting ? 0 : 1;
+        x_bulk.add(x_bulk_logs, was_waiting || batches > 1);
+        may_stage &= !x_bulk.bypasses();
+    }
     log->x_member.append(stretch, std::move(pieces), may_stage ? x_bypass_bytes : 0);
     update(log);
 }
@@ -82,13 +92,21 @@ bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
     return update(log);
 }
 
-bool Journal::serves_many_logs() const {
-    return x_busy_logs.count() >= x_bypass_bytes / kBypassBytesPerLog;
+bool Journal::expects_more(const Log& log) const {
+    return log.x_bulk_end && x_bulk.bypasses() && log.x_member.bytes_since_sync() < x_bypass_bytes;
+}
+
+void Journal::end_bulk(Log& log, std::int64_t durable_end) {
+    if (log.x_bulk_end && *log.x_bulk_end <= durable_end) {
+        log.x_bulk_end.reset();
+        --x_bulk_logs;
+    }
 }
 
 void Journal::sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset) {
     const auto awaited_bytes = log->x_member.begin_sync(segment, end_offset);
-    const bool is_small = awaited_bytes.value_or(0) > 0 && *awaited_bytes < x_bypass_bytes;
+    const bool is_small = awaited_bytes.value_or(0) > 0 && *awaited_bytes < x_bypass_bytes &&
+                          !(log->x_bulk_end && x_bulk.bypasses());
     log->x_small_sync_begun = is_small ? std::optional(x_loop.now()) : std::nullopt;
     update(log);
 }
@@ -99,6 +117,7 @@ void Journal::sync_ended(const LogPtr& log) {
     if (log->x_member.end_sync() && oldest_replayed_segment(*log) && !x_is_stopped) {
         forget(log, nullptr);  // the closed segment may be compacted from then on
     }
+    end_bulk(*log, log->x_member.covered_end());
     update(log);
     const Instant now = x_loop.now();
     const auto begun = std::exchange(log->x_small_sync_begun, std::nullopt);
@@ -111,6 +130,7 @@ void Journal::sync_ended(const LogPtr& log) {
 void Journal::cut(const LogPtr& log, std::int64_t end_offset) {
     log->x_is_asked_to_sync = false;
     log->x_member.cut(end_offset);
+    end_bulk(*log, INT64_MAX);
     update(log);
 }
 
@@ -288,10 +308,6 @@ void Journal::frame_written(Frame& frame, const Status& status) {
     }
     x_space.written(frame.place);
     ++x_figures.writes;
-    x_busy_logs.begin_frame(x_loop.now());
-    for (const auto& [log, pieces] : frame.appends) {
-        x_busy_logs.add(log->x_busy_mark);
-    }
     x_figures.appends += frame.appends.size();
     x_figures.written_bytes += frame.bytes;
     if (x_write_times != nullptr && !frame.appends.empty()) {
@@ -310,6 +326,7 @@ void Journal::frame_written(Frame& frame, const Status& status) {
     }
     for (const auto& [log, pieces] : frame.appends) {
         if (log->x_member.written()) {
+            end_bulk(*log, log->x_member.journaled_end());
             log->x_hooks.on_durable();
         }
     }

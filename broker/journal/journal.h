@@ -9,7 +9,7 @@
 #include <string>
 
 #include "broker/journal/activation.h"
-#include "broker/journal/busy_logs.h"
+#include "broker/journal/bulk_load.h"
 #include "broker/journal/file_set.h"
 #include "broker/journal/member.h"
 #include "broker/journal/options.h"
@@ -46,7 +46,7 @@ class Journal {
         std::size_t x_counted_bytes = 0;  // its part of Journal::x_staged_bytes
         std::optional<std::uint64_t> x_listed_pin;
         Instant x_pinned_at{};
-        Instant x_busy_mark{};
+        std::optional<std::int64_t> x_bulk_end;  // of full batches that are not durable yet
         std::optional<Instant> x_small_sync_begun;
         bool x_is_waiting = false;
         bool x_is_asked_to_sync = false;
@@ -60,14 +60,15 @@ class Journal {
     void set_room(DiskRoom room) { x_files.set_room(std::move(room)); }
 
     // The log reports each append, and the begin and the end of each sync that covers all of it.
-    void appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces);
+    void appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces,
+                  std::size_t batches);
     void sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset);
     void sync_ended(const LogPtr& log);
     // Makes the log durable up to its end, by a frame or by LogHooks::sync. Returns false if it
     // takes a sync.
     bool make_durable(const LogPtr& log, std::int64_t end_offset);
-    // Whether the latest frames had the appends of many logs.
-    bool serves_many_logs() const;
+    // Whether the log is part of a BulkLoad, and has too few bytes yet for a cheap sync.
+    bool expects_more(const Log& log) const;
 
     // The first step before a file of the log is cut or its directory is renamed. If
     // oldest_replayed_segment() has a value, the change must wait: the log syncs the segment
@@ -102,6 +103,7 @@ class Journal {
     std::uint64_t tail() const;
     bool update(const LogPtr& log);
     void update_pin(const LogPtr& log);
+    void end_bulk(Log& log, std::int64_t durable_end);
     void schedule();
     void tick();
     void advance();
@@ -131,7 +133,8 @@ class Journal {
     std::map<std::pair<std::uint64_t, std::uint64_t>, LogPtr> x_pins;
     std::uint64_t x_log_count = 0;
     std::size_t x_staged_bytes = 0;
-    BusyLogs x_busy_logs;
+    BulkLoad x_bulk;
+    std::size_t x_bulk_logs = 0;  // those with a Log::x_bulk_end
     // The value of Figures::written_bytes from which the next sync of a spread checkpoint is due.
     std::uint64_t x_next_sync_at = 0;
     std::size_t x_spread_logs = 0;  // the most logs that had entries during that checkpoint

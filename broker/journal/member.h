@@ -66,10 +66,13 @@ class Member {
     bool written();
     // Offsets below it are durable. It may be below the recovery point.
     std::int64_t journaled_end() const { return x_journaled_end; }
+    // Offsets below it are synced, or in a frame that may still be in flight.
+    std::int64_t covered_end() const { return x_covered_end; }
 
     // A sync begins that covers all files of the log up to its end. Returns the bytes appended
     // since the last one if somebody waits for this sync. A sync that cannot run begins again.
     std::optional<std::uint64_t> begin_sync(const ActiveSegment& segment, std::int64_t end_offset);
+    std::uint64_t bytes_since_sync() const { return x_bytes_since_sync; }
     bool is_syncing() const { return x_sync.has_value(); }
     // Returns true if the log has a new segment, and all earlier entries are synced.
     bool end_sync();
@@ -107,7 +110,7 @@ class Member {
     std::optional<ActiveSegment> x_synced_segment;
     std::optional<Sync> x_sync;
     std::int64_t x_wanted_end = -1;
-    std::int64_t x_covered_end = -1;  // synced, or in a frame that may still be in flight
+    std::int64_t x_covered_end = -1;
     std::int64_t x_journaled_end = -1;
     std::optional<std::int64_t> x_end_in_flight;
     std::optional<std::uint64_t> x_pin;

@@ -46,7 +46,6 @@ Status LogDirectories::open(const std::function<void(std::string)>& on_progress,
                 : static_cast<std::int32_t>(std::min(processors, kRecoveryThreadsMax));
         options.acknowledges_unsynced = !settings().flush_before_ack;
         options.journal = settings().journal;
-        options.direct_write_bytes = static_cast<std::size_t>(settings().direct_write_bytes);
         options.scrub = {settings().scrub_interval_ms, settings().scrub_bytes_per_second};
         options.reserve_bytes = settings().disk_reserve_bytes;
         options.events = x_hooks.events;

@@ -107,7 +107,6 @@ struct BrokerSettings {
     std::optional<std::int64_t> directory_move_throttle;  // bytes a second; none: no limit
     bool flush_before_ack = false;
     journal::Options journal;
-    std::int32_t direct_write_bytes = 0;
     std::int64_t disk_reserve_bytes = -1;
     std::int64_t scrub_interval_ms = 0;
     std::int64_t scrub_bytes_per_second = 0;

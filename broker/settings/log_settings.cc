@@ -473,9 +473,9 @@ std::vector<Setting> own_log_settings() {
          .type = T::int32,
          .fallback = "65536",
          .min = 0,
-         .into = into<&BrokerSettings::direct_write_bytes>,
-         .doc = "A follower that no consumer reads bypasses the page cache during a long run of "
-                "writes of at least this size, which saves CPU time. With 0, it never does"},
+         .doc = "The size from which the writes of a follower bypassed the page cache",
+         .effect = KeyEffect::no_effect,
+         .note = "all segments are written through the page cache"},
         {.name = "millrace.disk.reserve.bytes",
          .type = T::int64,
          .fallback = "-1",

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
 
-#include "lib/runtime/buffer_pool.h"
 #include "lib/runtime/page_advice.h"
 
 namespace millrace::runtime {
@@ -12,8 +10,6 @@ namespace {
 
 // A device takes only so many pieces of memory in one request, so a larger write needs a huge page.
 constexpr std::size_t kScatteredBytesMax = 256 << 10;
-// A larger append is not copied.
-constexpr std::size_t kDirectAppendBytesMax = 4 << 20;
 
 }  // namespace
 
@@ -33,42 +29,6 @@ std::span<std::byte> AlignedBuffer::first(std::size_t size) {
         std::ranges::fill(x_aligned, std::byte{});
     }
     return x_aligned.first(size);
-}
-
-Status append_past_cache(File& file, std::uint64_t end, std::span<const BytesView> pieces,
-                         Bytes& tail) {
-    const std::size_t kept = end % kDirectAlignment;  // of the first block, which the file has
-    std::size_t size = kept;
-    for (const BytesView piece : pieces) {
-        size += piece.size();
-    }
-    Bytes head = std::exchange(tail, {});
-    auto* const writer = dynamic_cast<DirectWriter*>(&file);
-    if (size > kDirectAppendBytesMax || writer == nullptr || !writer->may_write_directly()) {
-        return file.write_pieces_at(end, pieces);
-    }
-    if (head.size() != kept) {
-        head.resize(kept);
-        if (file.read_at(end - kept, head).value_or(0) != kept) {
-            return file.write_pieces_at(end, pieces);
-        }
-    }
-    const std::size_t padded = round_up_to_direct_alignment(size);
-    std::size_t space = padded + kDirectAlignment;
-    const SharedBuffer buffer = pooled_buffer(space);
-    void* start = buffer.data();
-    const std::span bytes(
-        static_cast<std::byte*>(std::align(kDirectAlignment, padded, start, space)), padded);
-    auto next = std::ranges::copy(head, bytes.begin()).out;
-    for (const BytesView piece : pieces) {
-        next = std::ranges::copy(piece, next).out;
-    }
-    std::fill(next, bytes.end(), std::byte{});
-    if (!TRY(writer->write_directly(end - kept, bytes))) {
-        return file.write_pieces_at(end, pieces);
-    }
-    tail.assign(next - static_cast<std::ptrdiff_t>(size % kDirectAlignment), next);
-    return {};
 }
 
 Result<std::unique_ptr<File>> open_direct(FileSystem& files, const std::string& path,

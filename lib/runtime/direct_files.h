@@ -49,25 +49,6 @@ class DirectFiles {
     virtual bool is_coherent(const std::string& path) = 0;
 };
 
-// A second interface of those Files that may take direct writes between their ordinary ones.
-class DirectWriter {
- public:
-    virtual ~DirectWriter() = default;
-
-    // Whether readers of the page cache then see the same bytes as after ordinary writes. It blocks.
-    virtual bool may_write_directly() = 0;
-    // The bytes are aligned, and File::sync_data is still needed. Returns false if the write has to
-    // be repeated in the ordinary way. Errors: those of File::write_at.
-    virtual Result<bool> write_directly(std::uint64_t offset, BytesView bytes) = 0;
-};
-
-// Writes the pieces behind the `end` bytes that a file has, directly where it can. The file may then
-// be padded with zeros to a whole block, which the caller has to truncate in the end. `tail` keeps
-// the last partial block for the next call, and must be emptied when the file changes otherwise.
-// It blocks until the device has taken the bytes.
-Status append_past_cache(File& file, std::uint64_t end, std::span<const BytesView> pieces,
-                         Bytes& tail);
-
 // Calls DirectFiles::open_direct. A file system without that interface gives unsupported.
 Result<std::unique_ptr<File>> open_direct(FileSystem& files, const std::string& path,
                                           DirectWrites writes);

@@ -182,8 +182,6 @@ ConfigSource with_journal_settings(ConfigSource settings, Random& random) {
     draw("bytes", {"32768", "65536", "262144"});
     draw("activation.ms", {"0", "0", "20"});
     draw("idle.ms", {"200", "3000", "30000"});
-    // The batches are small, so any write has to qualify.
-    settings.entries.push_back({"millrace.follower.direct.write.bytes", "1", 0});
     return settings;
 }
 

@@ -13,7 +13,7 @@ using runtime::DirectoryEntry;
 using runtime::File;
 using runtime::OpenMode;
 
-class SimFile : public File, public runtime::DirectWriter {
+class SimFile : public File {
  public:
     SimFile(SimDisk& disk, std::string path, SimDisk::InodePtr inode,
             std::optional<runtime::DirectWrites> direct = {})
@@ -83,14 +83,6 @@ class SimFile : public File, public runtime::DirectWriter {
             offset += piece.size();
         }
         return {};
-    }
-    bool may_write_directly() override { return true; }
-    Result<bool> write_directly(std::uint64_t offset, BytesView bytes) override {
-        const auto address = reinterpret_cast<std::uintptr_t>(bytes.data());
-        CHECK((offset | bytes.size() | address) % runtime::kDirectAlignment == 0,
-              "a direct write is not aligned");
-        TRY(write_at(offset, bytes));
-        return true;
     }
     Status sync_data() override {
         x_disk.begin_call("sync", x_path);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
-#include "lib/runtime/direct_files.h"
 
 namespace millrace::testing {
 
@@ -65,7 +64,7 @@ bool below(const std::string& path, const std::string& directory) {
 
 }  // namespace
 
-class MemoryFile : public File, public runtime::DirectWriter {
+class MemoryFile : public File {
  public:
     MemoryFile(MemoryFileSystem& files, std::string path,
                std::shared_ptr<MemoryFileSystem::Node> node)
@@ -122,14 +121,6 @@ class MemoryFile : public File, public runtime::DirectWriter {
             offset += piece.size();
         }
         return {};
-    }
-
-    bool may_write_directly() override { return true; }
-    Result<bool> write_directly(std::uint64_t offset, BytesView bytes) override {
-        TRY(alive());
-        TRY(x_files.faulted("write_directly", x_path));
-        x_node->write(offset, bytes);
-        return true;
     }
 
     Status sync_data() override {

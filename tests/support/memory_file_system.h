@@ -33,7 +33,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     void crash();
 
     // Before every write, sync, rename and removal: an error ends it with that error, and it does nothing.
-    // operation is "write", "write_directly", "sync", "sync_directory", "rename" or "remove".
+    // operation is "write", "sync", "sync_directory", "rename" or "remove".
     using Fault =
         std::function<std::optional<Error>(std::string_view operation, const std::string& path)>;
     void set_fault(Fault fault) { x_fault = std::move(fault); }

@@ -17,6 +17,15 @@ constexpr std::size_t kLogsWithoutPause = 200;
 // Suspects are written before the high watermarks, which may be the evidence against them.
 constexpr std::array kCheckpointFiles{kSuspectFile, kRecoveryPointFile, kLogStartFile,
                                       kHighWatermarkFile, kCleanerFile};
+constexpr int kEpochFilesAtOnce = 16;
+
+// These logs ask for another checkpoint when they are done, which then starts the next ones.
+void save_due_epochs(const std::vector<PartitionLog*>& logs) {
+    int count = 0;
+    for (auto at = logs.begin(); at != logs.end() && count < kEpochFilesAtOnce; ++at) {
+        count += (*at)->durability().save_epochs_if_due() ? 1 : 0;
+    }
+}
 
 }  // namespace
 
@@ -50,7 +59,7 @@ std::optional<std::int64_t> CheckpointWriter::offset_in(std::string_view file,
     const std::int64_t stored =
         std::min(std::max(ends.durable, written), log.durability().checkpoint_limit());
     if (file == kRecoveryPointFile) {
-        return std::min(ends.synced, stored);
+        return std::min({ends.synced, stored, log.durability().saved_epochs_end()});
     }
     if (file == kHighWatermarkFile) {
         return std::min(ends.high_watermark, stored);
@@ -124,6 +133,9 @@ Status CheckpointWriter::write_all(runtime::Volume* volume) {
 
 void CheckpointWriter::save(std::span<const std::string_view> names) {
     for (const std::string_view name : names) {
+        if (name == kRecoveryPointFile) {
+            save_due_epochs(x_owner.logs());
+        }
         std::string text = text_of(name);
         if (x_stored[name] == text) {
             continue;

@@ -147,7 +147,6 @@ LogContext DirectoryHome::log_context() {
             .save_recovery_points = while_alive(save),
             .threads = x_threads,
             .journal = x_journal,
-            .direct_write_bytes = x_options.direct_write_bytes,
             .events = x_options.events};
 }
 

@@ -33,9 +33,8 @@ struct LogDirectoryOptions {
     std::size_t directories = 1;  // of the broker; each gets its share of the memory for appends
     // Records are acknowledged before they are synced: after an unclean stop every log is suspect.
     bool acknowledges_unsynced = false;
-    journal::Options journal;            // there is none with acknowledges_unsynced
-    std::size_t direct_write_bytes = 0;  // see LogContext
-    std::int32_t recovery_threads = 1;   // that load and close logs side by side; taken as 1 to 64
+    journal::Options journal;           // there is none with acknowledges_unsynced
+    std::int32_t recovery_threads = 1;  // that load and close logs side by side; taken as 1 to 64
     ScrubOptions scrub;
     // Gets the time of each sync of a log. May be null; outlives the directory.
     runtime::RecentLatency* sync_times = nullptr;

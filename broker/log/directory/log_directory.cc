@@ -61,10 +61,15 @@ std::uint64_t LogDirectory::State::size_bytes() const {
 }
 
 void LogDirectory::State::check_every_second() {
+    std::vector<std::shared_ptr<LogFile>> journaled;
     for (const auto& [partition, log] : logs.of(kCurrent)) {
         log->durability().flush_when_due();
         x_remote_topics.check(*log);
+        if (log->durability().is_journaled()) {
+            journaled.push_back(log->parts().segments().active().log_file());
+        }
     }
+    writer().limit_dirty_bytes(journaled);
     const std::uint64_t size = size_bytes();
     x_size_at_checkpoint = std::min(x_size_at_checkpoint, size);
     if (size - x_size_at_checkpoint >= options().checkpoint_bytes) {

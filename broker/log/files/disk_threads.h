@@ -10,8 +10,8 @@ struct DiskThreads {
     // Adds the groups to the pool. No thread starts before it has work.
     static DiskThreads make(runtime::DiskPool& pool) {
         return {.writes = pool.new_group("disk-write", 4),
-                .syncs = pool.new_group("disk-sync", 8),
-                .reads = pool.new_group("disk-read", 12),
+                .syncs = pool.new_group("disk-sync", 32),
+                .reads = pool.new_group("disk-read", 16),
                 .background = pool.new_group("disk-upkeep", 4)};
     }
 

@@ -238,50 +238,19 @@ FileQueue::Progress FileQueue::progress() const {
     return x_progress;
 }
 
-Status FileQueue::remove_padding() {
-    const std::lock_guard draining(x_draining);
-    return cut_padding();
-}
-
-// Only the last segment of a log may end with zeros after a crash, so the cut is synced before an
-// operation can begin the next one.
-Status FileQueue::cut_padding() {
-    if (const auto file = x_padded.file.lock()) {
-        TRY(ignore_missing(as_failed_sync(file->cut_zeros(x_padded.end))));
-    }
-    x_padded = {};
-    return {};
-}
-
-Status FileQueue::perform(Entry& entry, const DirectWrites& direct) {
+Status FileQueue::perform(Entry& entry) {
     if (entry.is_only_for_stall || (entry.file && entry.file->x_is_abandoned)) {
         return {};
     }
-    if (entry.operation) {
-        TRY(cut_padding());
-        const Status status = entry.operation(x_open_files->files());
-        if (status) {
-            return {};
-        }
-        TRY(restore_folder(status.error()));
-        return entry.operation(x_open_files->files());
+    if (!entry.operation) {
+        return entry.file->write(entry.cuts, entry.position, entry.pieces, entry.bytes);
     }
-    const std::shared_ptr<LogFile> padded = x_padded.file.lock();
-    const bool is_direct = entry.number <= direct.last_operation &&
-                           entry.bytes >= direct.bytes_min && entry.file.get() == direct.file;
-    if (is_direct && padded != entry.file) {
-        TRY(cut_padding());
-        x_padded = {entry.file, entry.position, {}};  // a write that fails may leave zeros too
+    const Status status = entry.operation(x_open_files->files());
+    if (status) {
+        return {};
     }
-    TRY(entry.file->write(entry.cuts, entry.position, entry.pieces, entry.bytes,
-                          is_direct ? &x_padded.tail : nullptr));
-    if (is_direct) {
-        x_padded.end = entry.position + entry.bytes;
-    } else if (padded == entry.file) {
-        x_padded.end = entry.position + entry.bytes;
-        x_padded.tail.clear();
-    }
-    return {};
+    TRY(restore_folder(status.error()));
+    return entry.operation(x_open_files->files());
 }
 
 // The first entry has found no room. Succeeds if it is to be skipped, and otherwise fails with busy.
@@ -305,7 +274,7 @@ Status FileQueue::meet_full_disk(std::span<Entry> entries, Error cause) {
     return fail(Errc::busy, std::move(cause.message));
 }
 
-Status FileQueue::drain(const DirectWrites& direct) {
+Status FileQueue::drain() {
     const std::lock_guard draining(x_draining);
     std::vector<Entry> entries;
     std::unique_lock lock(x_mutex);
@@ -314,7 +283,7 @@ Status FileQueue::drain(const DirectWrites& direct) {
     Status status = x_status;
     for (; status && next != entries.end(); ++next) {
         lock.unlock();
-        status = perform(*next, direct);
+        status = perform(*next);
         if (!status && status.error().code == Errc::disk_full && x_space && x_space->note_stall()) {
             status = meet_full_disk({next, entries.end()}, status.error());
         }

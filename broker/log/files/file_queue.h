@@ -85,18 +85,9 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Progress progress() const;
     bool is_idle() const { return progress().is_idle(); }
 
-    // The writes that may bypass the page cache: those to one file up to an operation, from a size on.
-    struct DirectWrites {
-        const LogFile* file;
-        std::uint64_t last_operation;
-        std::size_t bytes_min;
-    };
     // Performs what is queued now. Blocks, and any thread may call it. Errors: busy (it has stopped
     // at a hold or for lack of a descriptor or of room), and the queue's failure.
-    Status drain(const DirectWrites& direct = {});
-    // A direct write pads its file with zeros. They are cut off durably before the next operation,
-    // or by this call. Blocks. Errors: busy (no descriptor is free), and those of the disk.
-    Status remove_padding();
+    Status drain();
     // Calls work with the present path of the directory, which is not renamed meanwhile. Blocks.
     Status in_folder(const std::function<Status(const std::string&)>& work);
     // Calls the callbacks that are due. The loop calls it after a thread has drained the queue.
@@ -120,12 +111,6 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
         std::uint64_t number = 0;
         bool is_only_for_stall = false;
     };
-    // The file that the last direct write has padded.
-    struct Padded {
-        std::weak_ptr<LogFile> file;
-        std::uint64_t end = 0;  // of its content
-        Bytes tail;
-    };
     struct Waiter {
         std::uint64_t number;
         Callback then;
@@ -134,10 +119,9 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     // piece is all that the file holds of one buffer, and its last added_bytes are new.
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
                     const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
-    Status perform(Entry& entry, const DirectWrites& direct);
+    Status perform(Entry& entry);
     Status meet_full_disk(std::span<Entry> entries, Error cause);
     Status restore_folder(const Error& cause);
-    Status cut_padding();
     Status start();
     Status start_if_gathered();
     void give_up(std::vector<Entry> entries, const Error& error);
@@ -175,7 +159,6 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     runtime::Mutex x_moving;  // the directory keeps its name
     runtime::Mutex x_naming;  // all files keep their names
     std::string x_disk_folder;
-    Padded x_padded;  // guarded by x_draining
 };
 
 }  // namespace millrace::broker::log

@@ -1,6 +1,7 @@
 #include "broker/log/files/file_writer.h"
 
 #include <algorithm>
+#include <map>
 #include <ranges>
 
 #include "broker/log/files/log_file.h"
@@ -16,6 +17,13 @@ constexpr std::size_t kJobBytes = 512 << 10;
 constexpr std::size_t kQueueCostBytes = 8 << 10;
 constexpr std::size_t kWriteBacksMax = 2;
 constexpr Duration kStallTime = 50ms;
+// Tools that read the files see gathered appends late, so few logs gather only for a short time.
+constexpr Duration kGatherTimeMin = 50ms;
+constexpr Duration kGatherTimePerLog = 20ms;
+constexpr std::uint64_t kDirtyBytesMax = 8 << 20;
+// Many busy logs would use up the requests of a disk to keep that limit. The journal's size bounds them.
+constexpr std::size_t kEarlyWriteBacksMax = 16;
+constexpr std::uint64_t kEarlyWriteBackBytes = 16 << 10;
 
 }  // namespace
 
@@ -60,8 +68,11 @@ void FileWriter::write_later(FileQueue& queue) {
     if (x_gathered.size() > 1) {
         return;
     }
-    x_loop.run_after(kGatherTime, [weak = weak_from_this()] {
+    const Duration time =
+        std::min(kGatherTimeMin + kGatherTimePerLog * x_last_gathered, kGatherTime);
+    x_loop.run_after(time, [weak = weak_from_this()] {
         if (const auto self = weak.lock()) {
+            self->x_last_gathered = std::ssize(self->x_gathered);
             for (const QueuePointer& gathered : std::exchange(self->x_gathered, {})) {
                 gathered->x_is_gathered = false;
                 self->write_soon(*gathered);
@@ -161,9 +172,14 @@ void FileWriter::retry_later(const QueuePointer& queue, const Error& error) {
     });
 }
 
-void FileWriter::write_back(std::shared_ptr<LogFile> file, bool is_journaled) {
-    const auto due =
-        x_write_backs < kWriteBacksMax ? file->take_write_back(is_journaled) : std::nullopt;
+void FileWriter::write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min) {
+    if (x_write_backs < kWriteBacksMax) {
+        start_write_back(std::move(file), bytes_min);
+    }
+}
+
+void FileWriter::start_write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min) {
+    const auto due = file->take_write_back(bytes_min);
     if (!due) {
         return;
     }
@@ -180,6 +196,19 @@ void FileWriter::write_back(std::shared_ptr<LogFile> file, bool is_journaled) {
                 --self->x_write_backs;
             }
         });
+}
+
+void FileWriter::limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files) {
+    std::multimap<std::uint64_t, std::shared_ptr<LogFile>, std::greater<>> dirtiest;
+    std::uint64_t total = 0;
+    for (const auto& file : files) {
+        total += dirtiest.emplace(file->dirty_bytes(), file)->first;
+    }
+    for (auto at = dirtiest.begin(); total > kDirtyBytesMax && x_write_backs < kEarlyWriteBacksMax;
+         ++at) {
+        start_write_back(at->second, kEarlyWriteBackBytes);
+        total -= at->first;
+    }
 }
 
 void FileWriter::close_idle_files() {

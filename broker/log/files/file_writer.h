@@ -41,8 +41,13 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     void write_soon(FileQueue& queue);
     // Drains the queue within kGatherTime.
     void write_later(FileQueue& queue);
-    // Starts the write-back that is due in the background. On a busy disk it is left to a later call.
-    void write_back(std::shared_ptr<LogFile> file, bool is_journaled);
+    // Starts the write-back of a file that has so many dirty bytes, in the background. On a busy disk
+    // it is left to a later call.
+    void write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min);
+    // Has the dirtiest of these files written back if they have too many dirty bytes together,
+    // because a sync of the whole file system holds up the journal for all of them. To be called
+    // every second.
+    void limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files);
     // Closes idle descriptors in the background. To be called every kIdleTime.
     void close_idle_files();
 
@@ -63,6 +68,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     void pump();
     void submit(std::shared_ptr<Job> job, bool has_work);
     void finish(const std::shared_ptr<Job>& job);
+    void start_write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min);
     void retry_later(const QueuePointer& queue, const Error& error);
 
     runtime::Loop& x_loop;
@@ -78,6 +84,7 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     std::vector<QueuePointer> x_stalled;  // they wait for a descriptor or for room
     std::vector<runtime::Task> x_waiters;
     std::vector<std::shared_ptr<Job>> x_jobs;  // the running ones
+    std::int64_t x_last_gathered = 0;          // the queues that the last timer has found
     std::size_t x_write_backs = 0;
     bool x_is_pump_scheduled = false;
     runtime::Task x_on_idle;

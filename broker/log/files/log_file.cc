@@ -8,7 +8,6 @@
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/runtime/block_reservation.h"
-#include "lib/runtime/direct_files.h"
 #include "lib/runtime/page_advice.h"
 #include "lib/runtime/unlinked_file.h"
 
@@ -18,10 +17,10 @@ namespace {
 
 constexpr std::size_t kCopyBufferBytesMin = 256;
 constexpr std::size_t kCopyBufferBytesMax = 32 << 10;
-constexpr std::uint64_t kWriteBackBytes = 8 << 20;
-constexpr std::uint64_t kJournaledWriteBackBytes = 512 << 10;
-// A write waits for a page that is being written back, and a page may be this large.
-constexpr std::uint64_t kWriteBackAlignment = 2 << 20;
+// Smaller appends are copied together. Larger ones stay in the buffer that they came in.
+constexpr std::size_t kSharedBytesMin = 8 << 10;
+// While the cache has room, it also takes the full batches of a Java producer with default settings.
+constexpr std::size_t kCachedAppendBytesMax = 20 << 10;
 // A follower that becomes the leader has this much in memory for consumers that are a little behind.
 constexpr std::uint64_t kKeptPageBytes = 16 << 20;
 constexpr std::uint64_t kReleasedBytesMax = 16 << 20;  // by one call
@@ -78,7 +77,8 @@ Status LogFile::append(std::span<const BytesView> parts, const SharedBytes& owne
     for (const BytesView part : parts) {
         bytes += part.size();
     }
-    if (bytes >= kSharedBytesMin) {
+    const bool has_room = x_queue->x_budget && x_queue->x_budget->may_cache();
+    if (bytes >= (has_room ? kCachedAppendBytesMax : kSharedBytesMin)) {
         if (appended != nullptr) {
             appended->reserve(parts.size());
         }
@@ -238,7 +238,7 @@ Status LogFile::abandon() {
 }
 
 Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
-                      std::span<const SharedBytes> pieces, std::size_t bytes, Bytes* direct_tail) {
+                      std::span<const SharedBytes> pieces, std::size_t bytes) {
     auto descriptor = TRY(open_to_change(position));
     if (runtime::is_unlinked(*descriptor->file, descriptor->path)) {
         std::unique_lock naming(x_queue->x_naming);
@@ -260,21 +260,10 @@ Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
         views.push_back(piece.view());
     }
     runtime::reserve_blocks_ahead(*descriptor->file, position, bytes);
-    TRY(direct_tail != nullptr
-            ? runtime::append_past_cache(*descriptor->file, position, views, *direct_tail)
-            : descriptor->file->write_pieces_at(position, views));
+    TRY(descriptor->file->write_pieces_at(position, views));
     descriptor->is_unsynced = true;
     note_written(cuts, position + bytes);
     return {};
-}
-
-Status LogFile::cut_zeros(std::uint64_t size) {
-    const auto descriptor = TRY(open_descriptor());
-    if (TRY(descriptor->file->size()) <= size) {
-        return {};
-    }
-    TRY(descriptor->file->truncate(size));
-    return sync_written();
 }
 
 void LogFile::note_written(std::uint64_t cuts, std::uint64_t size) {
@@ -545,22 +534,25 @@ void LogFile::note_sync() {
     x_written_back = x_written;
 }
 
-std::optional<LogFile::Range> LogFile::take_write_back(bool is_journaled) {
-    const std::uint64_t due = is_journaled ? kJournaledWriteBackBytes : kWriteBackBytes;
-    // Journaled appends are small, and so are the pages that hold them.
-    const std::uint64_t alignment = is_journaled ? due / 4 : kWriteBackAlignment;
+std::uint64_t LogFile::dirty_bytes() const {
     const std::lock_guard lock(x_mutex);
-    if (x_written < x_written_back + due) {
+    return x_written - x_written_back;
+}
+
+std::optional<LogFile::Range> LogFile::take_write_back(std::uint64_t bytes_min) {
+    const std::lock_guard lock(x_mutex);
+    if (x_written < x_written_back + bytes_min) {
         return std::nullopt;
     }
-    const std::uint64_t end = x_written - x_written % alignment;
+    // A write waits for a page that is being written back, and large writes make large pages.
+    const std::uint64_t end = x_written - x_written % (bytes_min / 4);
     return Range{std::exchange(x_written_back, end), end};
 }
 
 void LogFile::release_old_pages() {
     std::unique_lock lock(x_mutex);
     const std::uint64_t old = x_written_back - std::min(x_written_back, kKeptPageBytes);
-    const std::uint64_t end = old - old % kWriteBackAlignment;
+    const std::uint64_t end = old - old % runtime::kHugePageBytes;
     if (end <= x_released) {
         return;
     }

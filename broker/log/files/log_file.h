@@ -21,8 +21,6 @@ namespace millrace::broker::log {
 
 class LogFile final : public runtime::File, public std::enable_shared_from_this<LogFile> {
  public:
-    // Smaller appends are copied together. Larger ones stay in the buffer that they came in.
-    static constexpr std::size_t kSharedBytesMin = 8 << 10;
     // The cache keeps about this much of the end of a file.
     static constexpr std::size_t kCachedBytes = 64 << 10;
     static constexpr int kUnreadableSegmentsMax = 16;  // in one log directory
@@ -96,9 +94,10 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
         std::uint64_t begin = 0;
         std::uint64_t end = 0;
     };
-    // Returns the written bytes that no sync or earlier call has covered, once they are many.
-    // Beside a journal far fewer count as many, because its writes wait behind each burst.
-    std::optional<Range> take_write_back(bool is_journaled);
+    // The written bytes that no sync or write-back has covered.
+    std::uint64_t dirty_bytes() const;
+    // Hands those bytes over to a write-back if they are at least so many.
+    std::optional<Range> take_write_back(std::uint64_t bytes_min);
     // Takes synced bytes far behind the end out of the page cache, once they are many. Blocks.
     void release_old_pages();
     // Starts to read a range into the page cache, if the file is open. Blocks.
@@ -128,10 +127,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     std::uint64_t cut_memory(std::uint64_t size);
     void drop_pieces(std::size_t first, std::size_t end);
     void trim();
-    // With a direct_tail, it calls runtime::append_past_cache.
     Status write(std::uint64_t cuts, std::uint64_t position, std::span<const SharedBytes> pieces,
-                 std::size_t bytes, Bytes* direct_tail);
-    Status cut_zeros(std::uint64_t size);
+                 std::size_t bytes);
     void note_written(std::uint64_t cuts, std::uint64_t size);
 
     std::shared_ptr<FileQueue> x_queue;

@@ -27,6 +27,10 @@ class MemoryBudget {
     bool may_cache() const { return x_copied * x_directories < kCopiedBytesMax / 2; }
     // Producers must wait.
     bool is_backlogged() const { return x_unwritten * x_directories >= kUnwrittenBytesMax; }
+    // Whether a log with so many unwritten bytes must leave the rest of the memory to others.
+    bool is_whole_share(std::size_t bytes) const {
+        return (x_unwritten + 16 * bytes) * x_directories >= kUnwrittenBytesMax;
+    }
 
  private:
     friend class FileQueue;  // counts the unwritten bytes

@@ -32,6 +32,7 @@ class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
         small,
         large,   // runs alone while producers wait for syncs of the directory
         urgent,  // what replication waits for, which is normally in the page cache
+        cached,  // gives up unless its records are in the page cache
     };
     static constexpr std::size_t kThreads = 4;  // for each kind
     static constexpr std::size_t kWaitingMax = 1 << 16;
@@ -42,6 +43,9 @@ class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
     // The caller checks is_full first.
     void add(std::shared_ptr<QueuedRead> read, Kind kind);
     bool is_full(Kind kind) const { return line(kind).waiting.size() >= kWaitingMax; }
+    bool would_wait(Kind kind) const {
+        return line(kind).busy_threads + line(kind).waiting.size() >= threads_for(line(kind));
+    }
     // An append to a log of the directory has to become durable.
     void note_durable_write();
     bool are_producers_active() const { return x_loop.now() < x_producers_active_until; }
@@ -60,7 +64,7 @@ class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
     runtime::Loop& x_loop;
     runtime::DiskPool& x_disk;
     runtime::ThreadGroup x_threads;
-    std::array<Line, 3> x_lines;
+    std::array<Line, 4> x_lines;
     Instant x_producers_active_until{};
     bool x_is_start_scheduled = false;
 };

@@ -1,9 +1,5 @@
 #include "broker/log/files/sync_queue.h"
 
-#include <algorithm>
-
-#include "lib/runtime/write_back.h"
-
 namespace millrace::broker::log {
 
 namespace {
@@ -12,6 +8,14 @@ namespace {
 // expectation falls to zero within this many times as long, so that a slow volume is tried again.
 constexpr int kPauseFactor = 20;
 constexpr int kAverageOver = 8;
+// So many of the logs that give way start together, and share a commit of the file system.
+constexpr std::size_t kSyncsTogether = 4;
+
+void end_giving_way(const std::weak_ptr<runtime::Task>& log) {
+    if (const auto go = log.lock()) {
+        (*go)();
+    }
+}
 
 Status write_temporary(runtime::FileSystem& files, const SyncWork& work) {
     return work.queue->in_folder([&](const std::string& folder) -> Status {
@@ -35,8 +39,8 @@ Status sync_small_file(runtime::FileSystem& files, const std::string& path) {
 }  // namespace
 
 // Operations that were queued after the sync was asked for may have to wait.
-Status SyncWork::write(bool may_be_direct) const {
-    const Status drained = queue->drain(may_be_direct ? direct : FileQueue::DirectWrites{});
+Status SyncWork::write() const {
+    const Status drained = queue->drain();
     const bool waits = !drained && drained.error().code == Errc::busy;
     return waits && queue->progress().done >= last_operation ? Status{} : drained;
 }
@@ -66,7 +70,7 @@ Status SyncWork::sync_each(runtime::FileSystem& file_system) const {
     });
 }
 
-// Requests that go to the disk pool together. Only the pool touches it until it is done.
+// One request, or all that share a sync of the volume. Only the pool touches it until it is done.
 struct SyncQueue::Batch {
     struct Entry {
         Request request;
@@ -78,41 +82,20 @@ struct SyncQueue::Batch {
     runtime::DiskLane lane{};
     Instant begun{};
 
-    // All writes come first, so that one commit of the file system's journal can cover them.
     void run(runtime::Loop& loop, runtime::FileSystem& files) {
         if (!volume_status) {
             return;
         }
         for (auto& [request, status] : entries) {
-            // A direct write waits for the disk, and the other logs of a batch would wait behind it.
-            status = request.work.write(entries.size() == 1);
+            status = request.work.write();
             if (request.on_written) {
                 loop.post(std::move(request.on_written));
             }
         }
         if (volume) {
             volume_status = as_failed_sync(run_by_volume(files));
-            return;
-        }
-        if (entries.size() > 1) {
-            start_write_backs();
-        }
-        for (auto& [request, status] : entries) {
-            if (!request.owner.expired() && status) {
-                status = request.work.sync_each(files);
-            }
-        }
-    }
-
-    // The blocks of all files are then allocated and written side by side, and the first sync
-    // commits the metadata of the others too.
-    void start_write_backs() const {
-        for (const Entry& entry : entries) {
-            for (const auto& file : entry.request.work.files) {
-                if (const auto opened = file->opened()) {
-                    runtime::start_write_back(*opened, 0, file->written_bytes());
-                }
-            }
+        } else if (auto& [request, status] = entries.front(); !request.owner.expired() && status) {
+            status = request.work.sync_each(files);
         }
     }
 
@@ -158,6 +141,20 @@ void SyncQueue::submit(Request request) {
     }
 }
 
+bool SyncQueue::has_work() const {
+    return x_free_lanes.size() < kLanes || x_waiting.size() >= kSyncsTogether;
+}
+
+std::shared_ptr<void> SyncQueue::give_way(Duration patience, runtime::Task go) {
+    if (!has_work()) {
+        return nullptr;
+    }
+    auto place = std::make_shared<runtime::Task>(std::move(go));
+    std::erase_if(x_giving_way, [](const auto& log) { return log.expired(); });
+    x_loop.run_after(patience, std::bind_front(end_giving_way, x_giving_way.emplace_back(place)));
+    return place;
+}
+
 void SyncQueue::when_idle(runtime::Task then) {
     x_on_idle = std::move(then);
     pump();
@@ -169,33 +166,25 @@ bool SyncQueue::prefers_volume(std::size_t logs) const {
 }
 
 void SyncQueue::pump() {
-    if (x_volume_is_syncing) {
+    for (; !x_giving_way.empty() && !has_work(); x_giving_way.pop_front()) {
+        end_giving_way(x_giving_way.front());
+    }
+    if (x_waiting.empty() && x_free_lanes.size() == kLanes && x_on_idle) {
+        std::exchange(x_on_idle, nullptr)();
         return;
     }
-    if (x_waiting.empty()) {
-        if (x_running == 0 && x_on_idle) {
-            std::exchange(x_on_idle, nullptr)();
-        }
-        return;
-    }
-    const std::size_t logs = x_running + x_waiting.size();
+    const std::size_t logs = kLanes - x_free_lanes.size() + x_waiting.size();
     const Duration by_files = x_request_time * static_cast<std::int64_t>(logs / kLanes);
     const Duration by_volume = (x_volume_paused_until - x_loop.now()) / kPauseFactor;
-    if (prefers_volume(logs) && by_volume <= by_files) {
-        if (x_running == 0) {
-            start(x_waiting.size(), true);
-        }
-        return;
-    }
-    const std::size_t share = (x_waiting.size() + kLanes - 1) / kLanes;
-    while (!x_waiting.empty() && !x_free_lanes.empty()) {
-        start(std::min({share, x_waiting.size(), kLanes}), false);
+    const bool takes_volume = prefers_volume(logs) && by_volume <= by_files;
+    while (!x_waiting.empty() && !x_free_lanes.empty() && !(takes_volume && x_volume_is_syncing)) {
+        start(takes_volume);
     }
 }
 
-void SyncQueue::start(std::size_t count, bool by_volume) {
+void SyncQueue::start(bool by_volume) {
     auto batch = std::make_shared<Batch>();
-    for (std::size_t i = 0; i < count; ++i) {
+    for (std::size_t left = by_volume ? x_waiting.size() : 1; left > 0; --left) {
         batch->entries.push_back({std::move(x_waiting.front()), {}});
         x_waiting.pop_front();
     }
@@ -204,8 +193,7 @@ void SyncQueue::start(std::size_t count, bool by_volume) {
     batch->begun = x_loop.now();
     batch->lane = x_free_lanes.back();
     x_free_lanes.pop_back();
-    x_running += count;
-    x_volume_is_syncing = by_volume;
+    x_volume_is_syncing |= by_volume;
     x_disk.submit(
         batch->lane, [batch, loop = &x_loop, files = &x_files] { batch->run(*loop, *files); },
         [batch, weak = weak_from_this()] {
@@ -222,7 +210,7 @@ void SyncQueue::finish(const Batch& batch) {
         x_volume_status = batch.volume_status;
         x_volume_paused_until = now + took * kPauseFactor;
     } else {
-        x_request_time += (took / std::ssize(batch.entries) - x_request_time) / kAverageOver;
+        x_request_time += (took - x_request_time) / kAverageOver;
     }
     // The batch still counts as running, so that what these calls submit is collected.
     for (const auto& [request, status] : batch.entries) {
@@ -233,8 +221,7 @@ void SyncQueue::finish(const Batch& batch) {
             request.then(batch.volume_status ? status : batch.volume_status);
         }
     }
-    x_running -= batch.entries.size();
-    x_volume_is_syncing = false;
+    x_volume_is_syncing &= batch.volume == nullptr;
     x_free_lanes.push_back(batch.lane);
     pump();
 }

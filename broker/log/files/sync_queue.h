@@ -1,4 +1,5 @@
-// The syncs of all logs of one log directory. A few run side by side, file by file; many share one sync of the volume.
+// The syncs of all logs of one log directory. Each log has a thread of its own, so that a slow one
+// delays no other. Very many logs share one sync of the volume.
 #pragma once
 
 #include <deque>
@@ -30,16 +31,15 @@ struct SyncWork {
     bool syncs_folder = false;
     bool syncs_parent = false;
     bool releases_pages = false;  // of the files, after a sync file by file
-    FileQueue::DirectWrites direct = {};
 
     // Both block. Errors: io_error, not_found; disk_full and busy (nothing is lost; try again).
-    Status write(bool may_be_direct = false) const;
+    Status write() const;
     Status sync_each(runtime::FileSystem& file_system) const;
 };
 
 class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
  public:
-    static constexpr std::size_t kLanes = 8;
+    static constexpr std::size_t kLanes = 32;
 
     struct Request {
         SyncWork work;
@@ -56,6 +56,10 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
     // The requests of one turn start together at its end. Each log has at most one request here,
     // which bounds the queue.
     void submit(Request request);
+    // For a log whose sync becomes cheaper with its next appends. Returns null if the disk has no
+    // other work. Otherwise it calls `go` when that changes, and at the latest after `patience`,
+    // unless the result has been dropped.
+    std::shared_ptr<void> give_way(Duration patience, runtime::Task go);
     // Calls then as soon as nothing runs or waits, which may be at once. One caller at a time.
     void when_idle(runtime::Task then);
     // Whether so many logs are better served by one sync of the volume.
@@ -63,8 +67,9 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
 
  private:
     struct Batch;
+    bool has_work() const;
     void pump();
-    void start(std::size_t count, bool by_volume);
+    void start(bool by_volume);
     void finish(const Batch& batch);
 
     runtime::Loop& x_loop;
@@ -74,7 +79,7 @@ class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
     runtime::RecentLatency* x_times;
     std::vector<runtime::DiskLane> x_free_lanes;
     std::deque<Request> x_waiting;
-    std::size_t x_running = 0;  // requests
+    std::deque<std::weak_ptr<runtime::Task>> x_giving_way;
     bool x_is_pump_scheduled = false;
     bool x_volume_is_syncing = false;
     Status x_volume_status;  // a failure stays: the kernel reports it only once

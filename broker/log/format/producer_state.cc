@@ -140,7 +140,8 @@ std::optional<EndedTransaction> ProducerState::apply(
     }
     ProducerEntry& entry = x_producers[batch.producer_id];
     entry.producer_id = batch.producer_id;
-    if (entry.epoch != batch.producer_epoch) {
+    const bool begins_anew = batch.base_sequence == 0 && !follows(entry.last_sequence(), 0);
+    if (entry.epoch != batch.producer_epoch || begins_anew) {
         entry.epoch = batch.producer_epoch;
         entry.batches.clear();
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/log/files/file_writer.h"
+#include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/topic_name.h"
@@ -117,6 +118,33 @@ void assign_times(Incoming& batch, const LogConfig& config, std::int64_t max_tim
     }
 }
 
+Status note_epochs(LogParts& log, std::span<const Incoming> batches) {
+    LeaderEpochs& epochs = log.epochs();
+    const std::int64_t end = log.segments().end_offset();
+    const bool is_first = epochs.entries().empty() || epochs.entries().front().start_offset >= end;
+    bool is_new = !epochs.entries().empty() && epochs.entries().back().start_offset >= end;
+    bool has_fallen = false;
+    for (const Incoming& batch : batches) {
+        has_fallen |= batch.header.leader_epoch < epochs.latest();
+        is_new |= epochs.assign(batch.header.leader_epoch, batch.header.base_offset);
+    }
+    if (!is_new) {
+        return {};
+    }
+    // Kafka's recovery takes only higher epochs from the batches. Ours writes the file without a
+    // sync, which is safe only if the batches on the disk tell all epochs.
+    if (has_fallen || log.config().has_remote_storage || log.tier().is_marked() ||
+        (is_first && end > 0)) {
+        log.durability().note_unsynced({.epochs = true});
+        return {};
+    }
+    log.durability().note_new_epoch(end);
+    // The first epoch confirms the log start after a kill. The file has nothing to lose yet.
+    return is_first ? log.queue()->write_file(std::string(kLeaderEpochFile),
+                                              to_bytes(encode_leader_epochs(epochs)))
+                    : Status{};
+}
+
 // Queues checked batches for the segment, and notes them in all that the log keeps beside it.
 Status store(LogParts& log, std::span<Incoming> batches, const SharedBytes& owner) {
     SegmentRoller::Appended all{.first_offset = batches.front().header.base_offset,
@@ -139,10 +167,8 @@ Status store(LogParts& log, std::span<Incoming> batches, const SharedBytes& owne
     std::vector<SharedBytes> appended;
     TRY(active.append(pieces, log.config().index_interval_bytes, log.now_millis(), owner, is_leader,
                       log.context().journal ? &appended : nullptr));
-    const std::vector<EpochStart>& epochs = log.epochs().entries();
-    bool new_epoch = !epochs.empty() && epochs.back().start_offset >= former_end;
+    TRY(note_epochs(log, batches));
     for (const Incoming& batch : batches) {
-        new_epoch |= log.epochs().assign(batch.header.leader_epoch, batch.header.base_offset);
         if (const auto aborted = log.producers().apply(batch.header, batch.marker)) {
             TRY(active.txn_index().append(*aborted));
         }
@@ -150,10 +176,8 @@ Status store(LogParts& log, std::span<Incoming> batches, const SharedBytes& owne
     log.fresh().note_append(former_end, log.loop().now());
     segments.set_end(all.last_offset + 1);
     segments.positions().note({segments.end_offset(), active.base_offset(), active.size()});
-    if (new_epoch) {
-        log.durability().note_unsynced({.epochs = true});
-    }
-    log.durability().note_append(std::move(appended), position, former_end, !is_leader);
+    log.durability().note_append(std::move(appended), position, former_end, batches.size(),
+                                 !is_leader);
     return {};
 }
 
@@ -193,6 +217,14 @@ std::optional<AppendResult> refuse_by_size(const LogParts& log, const BatchHeade
         }
     }
     return std::nullopt;
+}
+
+// A restore can take a log past the epochs of a cut-over before it has a batch in them. It then still
+// knows the producers of the link's source, whose ids this cluster may use too. A retry keeps its time.
+bool is_retry_of(const ProducerBatch& known, LogParts& log, std::int32_t leader_epoch,
+                 std::int64_t timestamp) {
+    return known.timestamp == timestamp ||
+           log.epochs().epoch_at(known.last_offset) / kCutOverStep == leader_epoch / kCutOverStep;
 }
 
 AppendResult not_stored(LogParts& log, const Status& done) {
@@ -256,7 +288,8 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
         if (verdict.error != ErrorCode::none) {
             return refuse_append(log, verdict.error, verdict.message);
         }
-        if (verdict.duplicate) {
+        if (verdict.duplicate &&
+            is_retry_of(*verdict.duplicate, log, append.leader_epoch, valid.max_timestamp)) {
             return repeated(log, *verdict.duplicate);
         }
     }

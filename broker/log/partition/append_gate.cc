@@ -36,6 +36,12 @@ bool AppendGate::is_backlogged() const {
             needs_active_end());
 }
 
+bool AppendGate::has_used_its_share() const {
+    const std::size_t own = x_log.queue()->progress().unwritten_bytes;
+    return own >= FileQueue::kGatheredBytesMax && !space()->is_stalled() &&
+           x_log.context().writer.budget()->is_whole_share(own);
+}
+
 bool AppendGate::is_blocked() const {
     return x_log.life().is_working() && (is_paused() || !x_log.durability().is_settled());
 }

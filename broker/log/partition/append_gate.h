@@ -22,6 +22,8 @@ class AppendGate {
     // Whether appends should wait: the log directory has too many unwritten bytes, the active
     // segment is not loaded yet, or the log is blocked. Only the last can lead to a refusal.
     bool is_backlogged() const;
+    // Whether this log holds so much of the memory for unwritten bytes that it must leave the rest to others.
+    bool has_used_its_share() const;
     // Whether even the smallest append must wait, because the log is paused or not settled.
     bool is_blocked() const;
     bool is_paused() const;

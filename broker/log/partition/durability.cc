@@ -20,6 +20,10 @@ constexpr std::int64_t kDescriptorPauseMaxMs = 100;
 // sendfile saves the copy.
 constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
 constexpr Duration kUnreadTime = 600s;
+constexpr Duration kGiveWayTimeMax = 50ms;
+constexpr std::uint64_t kWriteBackBytes = 8 << 20;
+// The writes of a journal wait behind each burst.
+constexpr std::uint64_t kJournaledWriteBackBytes = 512 << 10;
 
 // An outdated file must not stay, and a start builds a missing one from the batches. That is not
 // possible for the batches in a bucket.
@@ -47,7 +51,6 @@ Durability::Durability(LogHome& home, LogLife& life, const SegmentSet& segments,
       x_epochs(epochs),
       x_journal(
           home, segments, [this] { sync_soon(); }, [this] { x_life.tell_progress(); }),
-      x_bypass(home.context().direct_write_bytes),
       x_unsynced_since(home.loop().now()) {}
 
 std::int64_t Durability::replaceable_end() const {
@@ -151,9 +154,23 @@ bool Durability::can_submit() const {
            !x_home.queue()->is_held();
 }
 
+// The log's own last sync bounds the wait, however slow those of other logs are.
+bool Durability::gives_way() {
+    if (!x_journal.expects_more()) {
+        x_giving_way.reset();
+    } else if (!x_giving_way) {
+        x_giving_way =
+            x_home.context().syncs.give_way(std::min(x_last_sync_time, kGiveWayTimeMax), [this] {
+                x_giving_way.reset();
+                start_next(false);
+            });
+    }
+    return x_giving_way != nullptr;
+}
+
 // A sync takes the leader epochs along.
-void Durability::start_next() {
-    if (x_is_sync_wanted && can_submit()) {
+void Durability::start_next(bool may_give_way) {
+    if (x_is_sync_wanted && can_submit() && !(may_give_way && gives_way())) {
         x_is_sync_wanted = false;
         submit(std::make_shared<const Job>(make_job()));
     } else if (!x_is_sync_wanted && x_unsynced.epochs) {
@@ -162,6 +179,11 @@ void Durability::start_next() {
 }
 
 void Durability::submit(const std::shared_ptr<const Job>& job) {
+    x_unsynced.epochs |= job && !job->closed.empty() && x_unsaved_epoch != kNoLimit;
+    if (x_unsynced.epochs) {
+        x_saving_epoch = std::min(x_saving_epoch, std::exchange(x_unsaved_epoch, kNoLimit));
+        x_has_saved_empty_epoch = x_epochs.start_after(x_segments.end_offset() - 1).has_value();
+    }
     SyncWork work = make_work(job.get());
     const UnsyncedFiles taken =
         job ? std::exchange(x_unsynced, {})
@@ -169,38 +191,18 @@ void Durability::submit(const std::shared_ptr<const Job>& job) {
     if (job) {
         x_journal.note_sync_begin();
     }
-    if (job && is_unread() &&
-        x_bypass.note_sync(work.queue->progress().unwritten_bytes, job->end_offset,
-                           x_home.loop().now())) {
-        work.direct = {x_segments.active().log_file().get(), work.last_operation,
-                       x_home.context().direct_write_bytes};
-        remove_padding_later();
-    }
     x_is_sync_running = true;
-    SyncQueue::Request request{std::move(work), x_home.weak_from_this(),
-                               [this, taken, job](const Status& status) {
-                                   finish_sync(job.get(), taken, status);
-                                   x_home.queue()->collect();
-                               }};
+    SyncQueue::Request request{
+        std::move(work), x_home.weak_from_this(),
+        [this, taken, job, begun = x_home.loop().now()](const Status& status) {
+            x_last_sync_time = x_home.loop().now() - begun;
+            finish_sync(job.get(), taken, status);
+            x_home.queue()->collect();
+        }};
     if (x_has_followers && x_readable_end < x_segments.end_offset()) {
         request.on_written = [queue = x_home.queue()] { queue->collect(); };
     }
     x_home.context().syncs.submit(std::move(request));
-}
-
-// The queue removes it before any operation.
-void Durability::remove_padding_later() {
-    if (std::exchange(x_is_padding_watched, true)) {
-        return;
-    }
-    x_home.loop().run_after(CacheBypass::kPause, x_home.while_alive([this] {
-        x_is_padding_watched = false;
-        if (x_bypass.is_running(x_home.loop().now())) {
-            remove_padding_later();
-        } else if (x_life.is_working()) {
-            (void)x_home.queue()->run([](runtime::FileSystem&) { return Status{}; });
-        }
-    }));
 }
 
 void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status) {
@@ -217,13 +219,15 @@ void Durability::finish_sync(const Job* job, const UnsyncedFiles& taken, const S
         (void)x_life.take_offline(status.error());
         return;
     }
+    bool is_checkpoint_due = std::exchange(x_saving_epoch, kNoLimit) < x_synced_end;
     if (job != nullptr) {
         note_synced(*job);
         x_journal.note_sync_end();
-        if (!job->closed.empty() && x_home.context().save_recovery_points) {
-            // Recovery can tell damage from a torn write only below the checkpoint.
-            x_home.context().save_recovery_points(nullptr);
-        }
+        is_checkpoint_due |= !job->closed.empty();
+    }
+    if (is_checkpoint_due && x_home.context().save_recovery_points) {
+        // Recovery can tell damage from a torn write only below the checkpoint.
+        x_home.context().save_recovery_points(nullptr);
     }
     if (note_written() || job != nullptr) {
         x_life.tell_progress();
@@ -250,13 +254,15 @@ void Durability::wait_for_descriptors(const Error& error) {
 }
 
 // A sync that is wanted writes too, so the queue gets a job of its own only if somebody waits for
-// the write alone.
+// the write alone, or if a leader would hold up all producers with the memory behind a slow sync.
 void Durability::start_write() {
     const bool is_awaited = std::exchange(x_is_write_wanted, false);
     FileQueue& queue = *x_home.queue();
     const FileQueue::Progress progress = queue.progress();
     FileWriter& writer = x_home.context().writer;
-    if ((!is_awaited && x_is_sync_wanted) || progress.is_idle()) {
+    const bool is_piling_up = x_is_sync_running && !x_is_following &&
+                              writer.budget()->is_whole_share(progress.unwritten_bytes);
+    if ((!is_awaited && !is_piling_up && x_is_sync_wanted) || progress.is_idle()) {
         return;
     }
     if (!is_awaited && x_may_gather && writer.budget()->may_gather() && progress.may_gather()) {
@@ -288,8 +294,9 @@ void Durability::on_queue_progress(const Status& status) {
     }
     if (note_written()) {
         if (!is_syncing()) {
-            x_home.context().writer.write_back(x_segments.active().log_file(),
-                                               durable_end() > x_synced_end);
+            x_home.context().writer.write_back(
+                x_segments.active().log_file(),
+                is_journaled() ? kJournaledWriteBackBytes : kWriteBackBytes);
         }
         x_life.tell_progress();
     }
@@ -298,6 +305,7 @@ void Durability::on_queue_progress(const Status& status) {
 
 void Durability::start_queueing() {
     x_written_end = x_readable_end = x_segments.end_offset();
+    x_has_saved_empty_epoch = x_epochs.start_after(x_written_end - 1).has_value();
     x_home.queue()->start_queueing(
         x_home.context().writer,
         x_home.while_alive([this](const Status& status) { on_queue_progress(status); }));
@@ -347,6 +355,20 @@ void Durability::save_epochs() {
     }
 }
 
+bool Durability::save_epochs_if_due() {
+    const bool is_due = x_unsaved_epoch < x_synced_end && !x_unsynced.epochs;
+    if (is_due) {
+        save_epochs();
+    }
+    return is_due;
+}
+
+void Durability::note_dropped_epoch() {
+    if (x_has_saved_empty_epoch) {
+        save_epochs();
+    }
+}
+
 Status Durability::write_epochs() {
     const std::string name(kLeaderEpochFile);
     Status written =
@@ -375,10 +397,13 @@ void Durability::await_checkpoints() {
 }
 
 Status Durability::sync_all(SyncBy sync_by) {
+    if (x_unsaved_epoch != kNoLimit) {
+        x_unsynced.epochs |= sync_by == SyncBy::log;
+        TRY(x_unsynced.epochs ? Status{} : write_epochs());
+    }
     const Job job = make_job();
     SyncWork work = make_work(sync_by == SyncBy::log ? &job : nullptr);
     TRY(work.write());
-    TRY(work.queue->remove_padding());
     Status synced = work.sync_each(x_home.context().files);
     if (work.replacement && postpones_epochs(x_home, synced)) {
         work.replacement.reset();
@@ -386,6 +411,7 @@ Status Durability::sync_all(SyncBy sync_by) {
     }
     TRY(std::move(synced));
     x_unsynced = {};
+    x_unsaved_epoch = x_saving_epoch = kNoLimit;
     note_synced(job);
     note_written();
     return {};
@@ -407,8 +433,8 @@ void Durability::note_snapshot(std::int64_t offset, bool needs_sync) {
 }
 
 void Durability::note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
-                             std::int64_t first_offset, bool is_follower) {
-    x_journal.note_append(std::move(pieces), position, first_offset);
+                             std::int64_t first_offset, std::size_t batches, bool is_follower) {
+    x_journal.note_append(std::move(pieces), position, first_offset, batches);
     x_has_appended = true;
     x_is_following = is_follower;
     if (durable_end() >= first_offset) {
@@ -425,7 +451,6 @@ void Durability::note_truncation(bool has_lowered_start) {
     x_marks.clear();
     x_written_end = std::min(x_written_end, end_offset);
     x_readable_end = std::min(x_readable_end, end_offset);
-    x_bypass.note_truncation(end_offset);
     // A higher start in the checkpoint would hide the records that follow after a crash, and a
     // higher recovery point would leave them unverified.
     const bool has_lowered_end = end_offset < x_synced_end;

@@ -11,7 +11,6 @@
 #include "broker/log/files/sync_queue.h"
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/load_hints.h"
-#include "broker/log/partition/cache_bypass.h"
 #include "broker/log/partition/journal_link.h"
 #include "broker/log/partition/log_life.h"
 
@@ -34,7 +33,10 @@ class Durability {
     std::int64_t durable_end() const { return std::max(x_synced_end, x_journal.journaled_end()); }
     std::int64_t written_end() const { return x_written_end; }
     std::int64_t readable_end() const { return x_readable_end; }
-    std::int64_t uncached_end() const { return x_bypass.uncached_end(); }
+    bool is_journaled() const { return durable_end() > x_synced_end; }
+    // The file of the leader epochs is complete and durable below this offset. A recovery reads the
+    // later epochs from the batches, so the stored recovery point must not pass it.
+    std::int64_t saved_epochs_end() const { return std::min(x_unsaved_epoch, x_saving_epoch); }
     // Segments that end at or below it are synced, and a replay would not write to them.
     std::int64_t replaceable_end() const;
     // No checkpoint may be above it. It is kNoLimit unless the files still lack a restart.
@@ -56,6 +58,15 @@ class Durability {
     void flush_when_due();
     // Nobody waits for this write, because the batches tell the epochs too.
     void save_epochs();
+    // Saves them if they hold back the recovery point, and returns whether it does.
+    bool save_epochs_if_due();
+    // An append at this offset has begun a higher epoch. The file gets it when the recovery point
+    // is stored, or when the segment or the log is closed.
+    void note_new_epoch(std::int64_t offset) {
+        x_unsaved_epoch = std::min(x_unsaved_epoch, offset);
+    }
+    // An epoch without records has been dropped.
+    void note_dropped_epoch();
     // Queues the file of the epochs without a sync.
     Status write_epochs();
     // The log is not settled until the checkpoints of its directory have been written.
@@ -74,7 +85,7 @@ class Durability {
     void start_queueing();
     // The pieces were appended to the active segment at this position, and the end has moved.
     void note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
-                     std::int64_t first_offset, bool is_follower);
+                     std::int64_t first_offset, std::size_t batches, bool is_follower);
     // See JournalLink::leave.
     void leave_journal(std::int64_t end_offset) { x_journal.leave(end_offset); }
     // The segments have been truncated, or replaced by an empty one.
@@ -94,13 +105,13 @@ class Durability {
     bool is_unread() const;
     bool can_submit() const;
     void submit(const std::shared_ptr<const Job>& job);
-    void remove_padding_later();
     void finish_sync(const Job* job, const UnsyncedFiles& taken, const Status& status);
     void wait_for_descriptors(const Error& error);
     void note_synced(const Job& job);
     bool note_written();
     void start_write();
-    void start_next();
+    bool gives_way();
+    void start_next(bool may_give_way = true);
     void end_turn();
     void on_queue_progress(const Status& status);
 
@@ -109,15 +120,20 @@ class Durability {
     const SegmentSet& x_segments;
     const LeaderEpochs& x_epochs;
     JournalLink x_journal;
-    CacheBypass x_bypass;
 
     std::int64_t x_synced_end = 0;
     std::int64_t x_written_end = 0;
     std::int64_t x_readable_end = 0;
     std::vector<Mark> x_marks;
     UnsyncedFiles x_unsynced;
-    std::set<std::int64_t> x_snapshots;  // the offsets of those that are not synced
-    Instant x_unsynced_since;            // the first append above the durable end
+    // Where the first epoch starts that no write of the file has taken, and that none has finished.
+    std::int64_t x_unsaved_epoch = kNoLimit;
+    std::int64_t x_saving_epoch = kNoLimit;
+    bool x_has_saved_empty_epoch = false;  // the last one in the file had no records then
+    std::set<std::int64_t> x_snapshots;    // the offsets of those that are not synced
+    Instant x_unsynced_since;              // the first append above the durable end
+    Duration x_last_sync_time{};
+    std::shared_ptr<void> x_giving_way;  // see SyncQueue::give_way
 
     bool x_is_turn_scheduled = false;
     bool x_is_write_wanted = false;
@@ -125,7 +141,6 @@ class Durability {
     bool x_is_sync_running = false;
     bool x_may_gather = false;  // the journal has the appends, so small writes may wait
     bool x_awaits_checkpoints = false;
-    bool x_is_padding_watched = false;
     // Restarts at a higher offset that are not on the disk yet, and the synced end before them.
     std::uint32_t x_queued_restarts = 0;
     std::int64_t x_end_before_restarts = 0;

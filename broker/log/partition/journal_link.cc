@@ -1,7 +1,6 @@
 #include "broker/log/partition/journal_link.h"
 
 #include "broker/log/files/file_queue.h"
-#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::log {
 
@@ -26,20 +25,12 @@ journal::ActiveSegment JournalLink::active_segment() const {
 }
 
 void JournalLink::note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
-                              std::int64_t first_offset) {
+                              std::int64_t first_offset, std::size_t batches) {
     if (is_linked()) {
         journal().appended(x_log,
                            {active_segment(), position, first_offset, x_segments.end_offset()},
-                           std::move(pieces));
+                           std::move(pieces), batches);
     }
-}
-
-// A postponed write to the segment saves a system call and two changes of thread, but tools that
-// read the files of a running broker see the records later. So it is kept for the times when many
-// logs are busy, and for the many tiny appends of the coordinators.
-bool JournalLink::make_durable() {
-    return journal().make_durable(x_log, x_segments.end_offset()) &&
-           (journal().serves_many_logs() || kafka::is_internal_topic(x_home.partition().topic));
 }
 
 void JournalLink::note_sync_begin() {

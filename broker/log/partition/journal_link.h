@@ -29,9 +29,10 @@ class JournalLink {
 
     // The pieces hold the offsets from first_offset to the end of the log.
     void note_append(std::vector<SharedBytes> pieces, std::uint64_t position,
-                     std::int64_t first_offset);
+                     std::int64_t first_offset, std::size_t batches);
     // Asks a linked journal for all records. Returns whether their write to the segment may wait.
-    bool make_durable();
+    bool make_durable() { return journal().make_durable(x_log, x_segments.end_offset()); }
+    bool expects_more() const { return x_log && journal().expects_more(*x_log); }
     // A sync of the whole log begins, and has succeeded.
     void note_sync_begin();
     void note_sync_end();

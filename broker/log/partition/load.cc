@@ -77,15 +77,19 @@ Result<bool> find_end(LogParts& log, std::int64_t closed_at) {
     const std::uint64_t start = TRY(active.last_indexed_position());
     BatchCursor walk = TRY(active.cursor(start));
     walk.expect_offsets(active.base_offset(), offset_limit_of(active.base_offset()));
+    bool lacks_epoch = false;
     while (const auto header = TRY(walk.next_intact())) {
         log.segments().set_end(header->next_offset());
+        lacks_epoch = log.epochs().latest() >= 0 && header->leader_epoch > log.epochs().latest();
     }
     if (walk.fault() && walk.fault()->is_unreadable && closed_at > log.segments().end_offset()) {
         (void)active.note_damage(*walk.fault());
         log.segments().set_end(closed_at);
         return true;
     }
-    return walk.at_end();
+    // A folder that was put here by hand may come from a log that was never closed.
+    return walk.at_end() &&
+           (!lacks_epoch || log.producers().snapshots().contains(log.segments().end_offset()));
 }
 
 Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
@@ -345,6 +349,9 @@ Status create_log(LogParts& log) {
     watch_for_lost_files(log);
     log.durability().note_unsynced({.parent = true});
     TRY(start_segment(log, 0));
+    if (log.context().journal) {
+        log.durability().sync_soon();  // so that the first records can take the journal
+    }
     if (log.context().has_stale_checkpoints) {
         log.durability().await_checkpoints();
     }

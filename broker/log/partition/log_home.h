@@ -46,8 +46,6 @@ struct LogContext {
     std::function<Status(const TopicPartition&)> save_suspect = nullptr;
     DiskThreads threads = {};
     std::shared_ptr<journal::Journal> journal = nullptr;  // null if it is switched off
-    // A follower that nobody reads bypasses the page cache with writes of this size. 0 means never.
-    std::size_t direct_write_bytes = 0;
     bool has_stale_checkpoints = false;  // they may still describe an earlier log of this name
     events::Sink events = {};
 };

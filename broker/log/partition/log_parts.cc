@@ -59,7 +59,8 @@ bool LogParts::is_as_found() const {
     const UnsyncedFiles& unsynced = x_durability.unsynced();
     return x_segments.active().synced() && x_durability.synced_end() == end &&
            !unsynced.directory && !unsynced.parent && !unsynced.epochs &&
-           x_producers.snapshots().contains(end) && x_durability.is_synced_snapshot(end);
+           x_durability.saved_epochs_end() >= end && x_producers.snapshots().contains(end) &&
+           x_durability.is_synced_snapshot(end);
 }
 
 Status LogParts::close(SyncBy sync_by) {

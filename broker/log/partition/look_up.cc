@@ -129,10 +129,16 @@ Status LookUp::take_findings(LogParts* log) {
     return {};
 }
 
+ReadQueue::Kind LookUpRange::kind() const {
+    using enum ReadQueue::Kind;
+    if (is_urgent || is_cached) {
+        return is_urgent ? urgent : cached;
+    }
+    return is_large ? large : small;
+}
+
 void look_up(LogParts& log, LookUpRange range, LookUpWork work, LookUpDone then) {
-    using Kind = ReadQueue::Kind;
-    const Kind size = range.is_large ? Kind::large : Kind::small;
-    const Kind kind = range.is_urgent ? Kind::urgent : size;
+    const ReadQueue::Kind kind = range.kind();
     ReadQueue& queue = log.context().reads;
     if (queue.is_full(kind)) {
         log.loop().post([alive = queue.weak_from_this(), then = std::move(then)]() mutable {

@@ -18,13 +18,16 @@ struct LookUpRange {
     // last of them ends.
     std::int64_t first_offset = 0;
     std::int64_t last_offset = kNoLimit;
-    // See ReadQueue::Kind. The size of an urgent read does not matter.
+    // See ReadQueue::Kind. The first of these that is set counts.
     bool is_urgent = false;
+    bool is_cached = false;
     bool is_large = false;
     // The view also knows the aborted transactions of the segments behind the range.
     bool with_aborted = false;
     // If it is set and returns false when a thread is free, the work is skipped.
     std::function<bool()> is_wanted = nullptr;
+
+    ReadQueue::Kind kind() const;
 };
 
 // Runs on a read thread, and must not change a file. The view is taken when a thread is free.

@@ -166,7 +166,7 @@ void PartitionLog::repair(RepairJob job) {
     SegmentRepair::start(*x_parts, std::move(job));
 }
 
-// The id reaches the disk with the first records. An empty directory without one gets it again.
+// The id reaches the disk with the next sync. An empty directory without one gets it again.
 Status PartitionLog::set_topic_id(const kafka::Uuid& id) {
     if (const auto known = topic_id()) {
         return *known == id ? Status{}
@@ -215,9 +215,10 @@ std::vector<TimestampAndOffset> PartitionLog::segment_starts() const {
     return starts;
 }
 
-// The file gets the epoch with its first records: a start drops one that has none. So an election writes nothing.
+// A start drops an epoch without records, so an election writes nothing unless the epoch falls.
 void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
     cancel_truncation();
+    durability().note_unsynced({.epochs = epoch < epochs().latest()});
     (void)x_parts->epochs().assign(epoch, log_end_offset());
     x_parts->producers().begin_epoch(epoch);
 }

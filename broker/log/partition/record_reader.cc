@@ -90,12 +90,6 @@ std::int64_t pass_removed_segments(LogParts& log, std::int64_t offset) {
     return offset;
 }
 
-// Whether the records from this offset on can be assumed to be in the page cache.
-bool is_fresh_from(LogParts& log, std::int64_t offset) {
-    return offset >= log.durability().uncached_end() &&
-           log.fresh().contains(offset, log.loop().now());
-}
-
 // The first batches of a stretch that no check has passed through.
 Result<std::vector<BatchPlace>> find_places(const ReadResult& read) {
     BatchCursor walk(read.file, read.position, read.position + read.size, kListingWindow);
@@ -171,22 +165,36 @@ bool is_in_bucket(const LogParts& log, std::int64_t offset) {
     return offset >= log.segments().start_offset() && offset < log.segments().local_start_offset();
 }
 
-std::uint64_t estimate_read(LogParts& log, const ReadRequest& range) {
-    const auto at = log.segments().floor(range.offset);
+// About where a read lies in its segment. It uses no file.
+LogFile::Range estimate_place(SegmentSet& segments, const ReadRequest& range) {
+    const auto at = segments.floor(range.offset);
     const std::uint64_t size = at->second->size();
     std::uint64_t rest = 0;
-    if (is_in_bucket(log, range.offset)) {
-        return std::max<std::uint64_t>(range.max_bytes, kRemoteReadBytesMin);
-    }
-    if (const auto position = log.segments().positions().find(at->first, range.offset)) {
+    if (const auto position = segments.positions().find(at->first, range.offset)) {
         rest = size - std::min(size, *position);
-    } else if (const std::int64_t end = log.segments().end_of(at);
+    } else if (const std::int64_t end = segments.end_of(at);
                range.offset >= at->first && range.offset < end) {
         rest = static_cast<std::uint64_t>(static_cast<double>(size) *
                                           static_cast<double>(end - range.offset) /
                                           static_cast<double>(end - at->first));
     }
-    return std::max<std::uint64_t>(1, std::min<std::uint64_t>(rest, range.max_bytes));
+    return {size - rest, size - rest + std::min<std::uint64_t>(rest, range.max_bytes)};
+}
+
+std::uint64_t estimate_read(LogParts& log, const ReadRequest& range) {
+    if (is_in_bucket(log, range.offset)) {
+        return std::max<std::uint64_t>(range.max_bytes, kRemoteReadBytesMin);
+    }
+    const auto [begin, end] = estimate_place(log.segments(), range);
+    return std::max<std::uint64_t>(1, end - begin);
+}
+
+bool is_in_page_cache(LogView& view, const ReadRequest& range) {
+    const auto [begin, end] = estimate_place(view.segments(), range);
+    LogFile& file = *view.segments().floor(range.offset)->second->log_file();
+    const std::uint64_t bytes = file.parts(begin, end - begin, false).file_bytes;
+    const auto opened = bytes > 0 ? file.open().value_or(nullptr) : nullptr;
+    return opened && opened->is_cached(begin, bytes);
 }
 
 // Otherwise a stream would have to wake a thread for each short stretch of such a file.
@@ -255,32 +263,42 @@ BackgroundRead::BackgroundRead(LogParts& log, const RecordRequest& request)
       x_request(request),
       x_started_at(log.loop().now()) {}
 
-void BackgroundRead::read_local(LogParts& log, std::int64_t offset) {
+// A read that would wait behind others first tries the page cache, in a line that no disk holds up.
+void BackgroundRead::read_local(LogParts& log, std::int64_t offset, bool may_be_cached) {
     const std::weak_ptr<BackgroundRead> weak = weak_from_this();
     const auto found = std::make_shared<Records>();
-    const bool is_fresh = is_fresh_from(log, offset);
+    const bool is_fresh = log.fresh().contains(offset, x_loop.now());
     RecordRequest loading = x_request;
     loading.range.offset = offset;
     loading.range.always_check = !is_fresh;  // the check brings the bytes into the page cache
+    LookUpRange range{.first_offset = offset,
+                      .last_offset = last_segment_needed(log, offset),
+                      .is_urgent = x_request.is_urgent || is_fresh,
+                      .is_large = !x_request.is_for_follower &&
+                                  estimate_read(log, loading.range) >= kLargeReadBytes,
+                      .with_aborted = x_request.with_aborted,
+                      .is_wanted = [weak] { return !weak.expired(); }};
+    range.is_cached =
+        may_be_cached && !range.is_urgent && log.context().reads.would_wait(range.kind());
+    const bool tries_cache = range.is_cached;
     look_up(
-        log,
-        {.first_offset = offset,
-         .last_offset = last_segment_needed(log, offset),
-         .is_urgent = x_request.is_urgent || is_fresh,
-         .is_large =
-             !x_request.is_for_follower && estimate_read(log, loading.range) >= kLargeReadBytes,
-         .with_aborted = x_request.with_aborted,
-         .is_wanted = [weak] { return !weak.expired(); }},
-        [loading, found](LogView& view) -> Status {
+        log, std::move(range),
+        [loading, found, tries_cache](LogView& view) -> Status {
             if (view.segments().start_offset() <= loading.range.offset &&
                 loading.range.offset < view.segments().local_start_offset()) {
                 return fail(Errc::conflict, "the records have left the disk meanwhile");
             }
+            if (tries_cache && !is_in_page_cache(view, loading.range)) {
+                return would_block();
+            }
             *found = TRY(collect_records(view, loading));
             return {};
         },
-        [weak, found](const Status& status) {
-            if (const auto read = weak.lock()) {
+        [weak, found, offset, weak_log = x_log](const Status& status) {
+            const auto read = weak.lock();
+            if (read && !status && status.error().code == Errc::would_block) {
+                read->read_local(*weak_log.lock(), offset, false);  // a lost log gives conflict
+            } else if (read) {
                 read->finish(status ? Result<Records>(std::move(*found)) : fail(status.error()));
             }
         });
@@ -365,7 +383,7 @@ Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
                    : Result<Records>(Records{.end_offset = range.offset});
     }
     if (range.offset < std::min(range.upper_bound, x_log.segments().end_offset()) &&
-        !is_fresh_from(x_log, range.offset)) {
+        !x_log.fresh().contains(range.offset, x_log.loop().now())) {
         return would_block();
     }
     LogView view = x_log.view_of_memory();
@@ -373,9 +391,7 @@ Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
 }
 
 Result<Records> RecordReader::measure(const RecordRequest& request) {
-    if (is_in_bucket(x_log, request.range.offset) ||
-        request.range.offset <
-            std::min(request.range.upper_bound, x_log.durability().uncached_end())) {
+    if (is_in_bucket(x_log, request.range.offset)) {
         return would_block();
     }
     LogView view = x_log.view_of_memory();

@@ -62,7 +62,7 @@ class BackgroundRead : public std::enable_shared_from_this<BackgroundRead> {
     friend class BatchWindow;
     friend class RecordReader;
 
-    void read_local(LogParts& log, std::int64_t offset);
+    void read_local(LogParts& log, std::int64_t offset, bool may_be_cached = true);
     void read_remote(LogParts& log);
     void take_remote(Result<RemoteRecords> found);
     void finish(Result<Records> outcome);

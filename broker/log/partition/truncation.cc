@@ -143,7 +143,7 @@ void Truncations::attempt() {
         x_pending.reset();
         // A leader that wrote nothing has left the start of its epoch at the very end.
         if (x_log.epochs().truncate_end(x_log.segments().end_offset())) {
-            x_log.durability().save_epochs();
+            x_log.durability().note_dropped_epoch();
         }
         end({});
     } else if (const auto restart = restart_offset(x_log.segments(), end_offset)) {

@@ -146,7 +146,16 @@ Result<std::uint64_t> verify_ahead(const LogView& view, const Start& start, std:
     const std::uint64_t limit = std::min(start.position + bytes, segment.size());
     const VerifiedRanges::Moment now{view.source().now_millis, view.segments().generation()};
     const VerifiedRanges::Boundary first{start.position, start.base_offset};
-    const std::lock_guard lock(segment.checks().verifying);
+    std::unique_lock turn(segment.checks().verifying, std::try_to_lock);
+    // A reader of other records may be waiting for the disk.
+    if (const std::uint64_t other = segment.checks().verifying_from;
+        !turn && other < limit && start.position < other + bytes) {
+        turn.lock();
+    }
+    if (turn) {
+        segment.checks().verifying_from = start.position;
+    }
+    std::unique_lock lock(segment.checks().mutex);
     VerifiedRanges::Boundary end = segment.checks().ranges.trusted_end(first, limit, now);
     const std::uint64_t trusted_bytes = std::min(end.position, limit) - start.position;
     if (const auto file = segment.log_file()->opened();
@@ -154,6 +163,7 @@ Result<std::uint64_t> verify_ahead(const LogView& view, const Start& start, std:
         segment.checks().ranges = {};  // what is read from the disk again is verified again
         end = first;
     }
+    lock.unlock();
     const std::uint64_t from = end.position;
     if (from < limit && start.timestamp) {
         segment.log_file()->read_ahead(from, limit - from + kBatchHeaderBytes);
@@ -169,6 +179,7 @@ Result<std::uint64_t> verify_ahead(const LogView& view, const Start& start, std:
         }
         end = {cursor.position(), header->next_offset()};
     }
+    lock.lock();
     segment.checks().ranges.add(from, end, now);
     return std::min(end.position, limit);  // the pages behind the limit may have been evicted
 }

@@ -46,10 +46,12 @@ struct BatchPieces {
     BytesView rest;
 };
 
-// A segment shares this with its copies. Only read threads take the lock, and they hold it while
-// they verify, so that a reader of the same range waits for the result instead of verifying too.
+// A segment shares this with its copies. Only read threads use it.
 struct SharedChecks {
+    // A reader of the range that is being verified waits for the result instead of verifying too.
     runtime::Mutex verifying;
+    runtime::Atomic<std::uint64_t> verifying_from = 0;
+    runtime::Mutex mutex;  // for the ranges; never held during a read
     VerifiedRanges ranges;
 };
 

@@ -121,7 +121,7 @@ LoopReads prepare_loop_reads(int descriptor) {
     }
 }
 
-class PosixFile final : public File, public DirectWriter {
+class PosixFile final : public File {
  public:
     PosixFile(OwnedDescriptor descriptor, std::string path, LoopReads reads = LoopReads::never)
         : x_descriptor(std::move(descriptor)),
@@ -201,39 +201,6 @@ class PosixFile final : public File, public DirectWriter {
 
     Status write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) override;
 
-    // ext4 may raise the size of the file only after it has dropped the cached pages. If a page had
-    // several blocks, a reader could cache zeros for those behind the old size meanwhile.
-    bool may_write_directly() override {
-        if (!x_may_write_directly) {
-            struct statfs info{};
-            x_may_write_directly = ::fstatfs(x_descriptor.get(), &info) == 0 &&
-                                   is_ext4_or_xfs(info) &&
-                                   std::cmp_equal(info.f_bsize, kDirectAlignment) &&
-                                   std::cmp_equal(::sysconf(_SC_PAGESIZE), kDirectAlignment);
-        }
-        return *x_may_write_directly;
-    }
-
-    // O_DIRECT on the file's own descriptor would apply to its readers too. The link in /proc leads
-    // to the same file, whatever has happened to its name.
-    Result<bool> write_directly(std::uint64_t offset, BytesView bytes) override {
-        const auto changing = begin_change("write");
-        const std::string link = fmt::format("/proc/self/fd/{}", x_descriptor.get());
-        const OwnedDescriptor direct(::open(link.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
-        if (!direct.is_open()) {
-            return false;
-        }
-        const ssize_t count = retry_interrupted([&] {
-            return ::pwrite(direct.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
-        });
-        if (count < 0 && errno != EINVAL) {
-            return fail_to_write(errno);
-        }
-        // On ext4 without a journal, fdatasync of Linux 6 may skip an inode that only a direct write
-        // into reserved blocks has changed. Setting its times marks it for that call.
-        return std::cmp_equal(count, bytes.size()) && ::futimens(direct.get(), nullptr) == 0;
-    }
-
     Status sync_data() override {
         note_blocking_call("sync", x_path);
         if (retry_interrupted([&] { return ::fdatasync(x_descriptor.get()); }) < 0) {
@@ -290,7 +257,6 @@ class PosixFile final : public File, public DirectWriter {
     std::string x_path;
     LoopReads x_loop_reads;
     std::unique_ptr<WriteGate> x_gate;
-    std::optional<bool> x_may_write_directly;  // only the file's one writer uses it
 };
 
 Status PosixFile::write_pieces_at(std::uint64_t offset, std::span<const BytesView> pieces) {

@@ -177,11 +177,21 @@ TEST_CASE("A large append is not copied, and its buffer is released when it is w
     REQUIRE(file->parts(0, 100'000, true).memory.empty());
 }
 
-TEST_CASE("Only copied appends may wait for more, and only up to a limit") {
+TEST_CASE("A full batch of a Java producer stays in memory after its write") {
     Queued world;
     const auto file = world.create("a");
     const SharedBytes received(Bytes(1 << 20));
     add(*file, received.view().first(16 << 10), received);
+    world.settle();
+    REQUIRE(file->written_bytes() == 16 << 10);
+    REQUIRE(file->parts(0, 16 << 10, true).memory.at(0).pinned_bytes() <= 32 << 10);
+}
+
+TEST_CASE("Only copied appends may wait for more, and only up to a limit") {
+    Queued world;
+    const auto file = world.create("a");
+    const SharedBytes received(Bytes(1 << 20));
+    add(*file, received.view().first(20 << 10), received);
     REQUIRE_FALSE(world.queue->progress().may_gather());
     world.settle();
     for (int i = 0; i < 8; ++i) {
@@ -232,15 +242,15 @@ TEST_CASE("Write-back is due for bytes that no sync has covered") {
     const auto append_and_ask = [&] {
         add(*file, bytes.view(), bytes);
         REQUIRE(world.queue->drain());
-        return file->take_write_back(false);
+        return file->take_write_back(8 << 20);
     };
     REQUIRE_FALSE(append_and_ask());
     REQUIRE(append_and_ask().value().end == 10 << 20);
     REQUIRE_FALSE(append_and_ask());
     file->note_sync();
     REQUIRE_FALSE(append_and_ask());
-    REQUIRE(file->take_write_back(true).value().begin == 15 << 20);
-    REQUIRE_FALSE(file->take_write_back(true));
+    REQUIRE(file->take_write_back(512 << 10).value().begin == 15 << 20);
+    REQUIRE_FALSE(file->take_write_back(512 << 10));
 }
 
 TEST_CASE("A writer that ends during a job frees the files of a log that is gone") {

@@ -283,6 +283,31 @@ TEST_CASE("Large reads run one at a time while producers wait for syncs", "[look
     REQUIRE(world.disk.waiting() == ReadQueue::kThreads + 1);
 }
 
+TEST_CASE("A fetch from the page cache does not wait behind slow readers", "[look_up]") {
+    LogWorld world;
+    world.fill(60);
+    world.loop.advance(FreshOffsets::kAgeMax + 1ms);
+    world.reads->note_durable_write();
+    const bool is_large = GENERATE(true, false);
+    const bool is_cold = GENERATE(true, false);
+    int slow_reads = 0;
+    for (int i = 0; i < 12; ++i) {
+        world.log->look_up(
+            {.is_large = is_large}, [](LogView&) { return Status(); },
+            [&](const Status&) { ++slow_reads; });
+        world.loop.run_until_idle();
+    }
+    world.files.set_cold(is_cold);
+    const RecordRequest request{.range = {0, 60, is_large ? 1U << 20 : 1U, true}};
+    RecordReader reader(*world.log);
+    const auto read = reader.start(request);
+    for (world.loop.run_until_idle(); !read->is_done(); world.loop.run_until_idle()) {
+        REQUIRE(world.disk.run_one());
+    }
+    REQUIRE((slow_reads == 12) == is_cold);
+    REQUIRE(reader.take(*read, request).value().end_offset == (is_large ? 60 : 1));
+}
+
 TEST_CASE("A search of an index reads one page in each step", "[look_up]") {
     World world;
     REQUIRE(world.files.make_directories("/logs"));

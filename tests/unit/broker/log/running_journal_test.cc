@@ -182,10 +182,13 @@ TEST_CASE("An empty frame confirms the last append 100 ms after it was written",
     REQUIRE(frames_within(1s) == 0);
 }
 
-TEST_CASE("While few logs are busy, their segments are written at once", "[journal]") {
-    Broker broker(2, 8 << 20);
+TEST_CASE("A lone record takes one job, and reaches its segment soon", "[journal]") {
+    Broker broker(1, 8 << 20);
     broker.fill_journal();
-    broker.round();
+    broker.produce(0);
+    broker.process->loop.run_until_idle();
+    REQUIRE(broker.process->disk.waiting() == 1);
+    broker.run(100ms);
     REQUIRE(broker.log(0).durability().written_end() == 3);
 }
 
@@ -195,6 +198,7 @@ TEST_CASE("The appends of a coordinator are durable at once, and share a write t
     broker.fill_journal();
     const TopicPartition id{"__consumer_offsets", kafka::PartitionId(0)};
     PartitionLog& log = **broker.directory().create(id, kafka::Uuid{{std::byte{2}}});
+    broker.settle();
     for (std::int64_t end = 1; end <= 4; ++end) {
         REQUIRE(append(log, make_batch()).ok());
         log.durability().make_durable_soon();
@@ -283,23 +287,6 @@ TEST_CASE("Under a light load, a checkpoint syncs one log at a time between fram
     }
     REQUIRE(broker.figures().checkpoint_syncs >= 20);
     REQUIRE(broker.figures().full == 0);
-}
-
-TEST_CASE("Many busy logs gather their writes also if each frame serves only one", "[journal]") {
-    Broker broker(10, 8 << 20);
-    broker.round();
-    const auto is_written_at_once = [&](std::int32_t partition) {
-        broker.produce(partition);
-        broker.settle();
-        return broker.log(partition).durability().written_end() ==
-               broker.log(partition).log_end_offset();
-    };
-    for (std::int32_t partition = 0; partition < 8; ++partition) {
-        REQUIRE(is_written_at_once(partition));
-    }
-    REQUIRE_FALSE(is_written_at_once(8));
-    broker.run(2s);
-    REQUIRE(is_written_at_once(9));
 }
 
 TEST_CASE("A full journal holds producers back until logs are synced", "[journal]") {

@@ -47,11 +47,15 @@ struct ManyLogs : World {
         directory = LogDirectory::open(on_whole, options).value();
     }
     void store(int logs) {
-        for (int i = 0; i < logs; ++i) {
+        ask(0, logs);
+        settle();
+    }
+    void ask(int first, int end) {
+        for (int i = first; i < end; ++i) {
             append(*directory->find({"t", kafka::PartitionId(i)}), make_batch());
             directory->find({"t", kafka::PartitionId(i)})->durability().sync_soon();
         }
-        settle();
+        loop.run_until_idle();
     }
     std::ptrdiff_t count_synced_to(std::int64_t offset) const {
         return std::ranges::count(directory->all(), offset,
@@ -68,7 +72,7 @@ struct ManyLogs : World {
 
 TEST_CASE("Creation, appends, recovery and closing cost no sync for each log") {
     ManyLogs world;
-    REQUIRE(world.take_volume_syncs() == 2);
+    REQUIRE(world.take_volume_syncs() == 1);
     REQUIRE(to_text(world.whole.contents("/many/t-99/leader-epoch-checkpoint")) == "0\n1\n0 0\n");
     world.store(kLogs);
     REQUIRE(world.count_synced_to(2) == kLogs);
@@ -83,6 +87,18 @@ TEST_CASE("Creation, appends, recovery and closing cost no sync for each log") {
     world.reopen();
     REQUIRE(world.take_volume_syncs() == 0);
     REQUIRE(world.whole.calls().syncs < kLogs);
+}
+
+TEST_CASE("No sync waits behind that of another log") {
+    ManyLogs world;
+    world.ask(0, 12);
+    REQUIRE(world.disk.waiting() == 12);
+    world.ask(12, 90);  // these share a sync of the volume
+    REQUIRE(world.disk.waiting() == 13);
+    world.ask(90, 91);
+    REQUIRE(world.disk.waiting() == 14);
+    world.settle();
+    REQUIRE(world.count_synced_to(2) == 91);
 }
 
 TEST_CASE("A failed sync of the volume counts for every log that waited") {

@@ -245,6 +245,21 @@ TEST_CASE("A follower verifies only the checksums that were not verified before"
     REQUIRE(log->append_as_follower(batch, 0, {}, batch.size()).ok());
 }
 
+TEST_CASE("A start cuts off the zeros that the direct writes of earlier versions have left") {
+    World world;
+    const std::string path = "/logs/t-0/00000000000000000000.log";
+    const Bytes batch = make_batch();
+    // The padding is shorter than a length, shorter than a header, or longer.
+    Bytes padded = batch;
+    padded.resize(batch.size() + GENERATE(1U, 30U, 3'000U));
+    world.files.put(path, padded);
+    const auto log = world.open({}, {.recovery_point = GENERATE(0, 1)});
+    REQUIRE(log->log_end_offset() == 1);
+    REQUIRE_FALSE(log->is_suspect());
+    REQUIRE((world.files.contents(path) == batch));
+    REQUIRE(world.files.list("/logs").value().size() == 1);
+}
+
 TEST_CASE("A roll does not replace a segment that has bytes but no offsets") {
     World world;
     world.files.put("/logs/t-0/00000000000000000007.log", to_bytes("damaged"));

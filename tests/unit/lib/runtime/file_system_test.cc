@@ -70,34 +70,6 @@ TEST_CASE_METHOD(FileSystemFixture, "a large file is taken only if nobody else c
     REQUIRE((taken != nullptr) == (knows_holders && !is_open && !is_linked));
 }
 
-TEST_CASE_METHOD(FileSystemFixture,
-                 "an append past the cache leaves its bytes, and zeros up to a block", "[native]") {
-    const auto file = *files->open(at("log"), OpenMode::create_new);
-    REQUIRE(files->rename(at("log"), at("moved")));
-    const bool is_direct = dynamic_cast<DirectWriter&>(*file).may_write_directly();
-    const bool keeps_tail = GENERATE(true, false);
-    Bytes tail;
-    Bytes expected;
-    for (const std::size_t size :
-         {100U, 3'996U, 8'192U, 70'001U, 5U, 4'096U, 5'000'000U, 200'000U}) {
-        Bytes added(size);
-        std::ranges::generate(
-            added, [at = expected.size()]() mutable { return static_cast<std::byte>(++at % 251); });
-        const std::array<BytesView, 2> pieces{BytesView(added).first(3),
-                                              BytesView(added).subspan(3)};
-        tail.resize(keeps_tail ? tail.size() : 0);
-        REQUIRE(append_past_cache(*file, expected.size(), pieces, tail));
-        if (is_direct && size == 70'001) {
-            REQUIRE_FALSE(file->is_cached(expected.size(), size));
-        }
-        expected.insert(expected.end(), added.begin(), added.end());
-        Bytes padded = expected;
-        padded.resize(is_direct && size < 5'000'000 ? round_up_to_direct_alignment(expected.size())
-                                                    : expected.size());
-        REQUIRE((files->read_file(at("moved"), 1 << 30).value() == padded));
-    }
-}
-
 TEST_CASE_METHOD(FileSystemFixture, "a range is cached only if all its pages are") {
     const auto file = *files->open(at("log"), OpenMode::create_new);
     REQUIRE(file->write_at(0, Bytes(200'000)));
