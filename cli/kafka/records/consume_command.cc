@@ -58,6 +58,7 @@ constexpr std::array kConsumeOptions{
     Option{"use-schema-registry", "", "Fail if there is no schema registry."},
     lettered('r', kRegistryOption),
     kRegistryConfigOption,
+    lettered('u', {"unbuffered", "", "No effect: records are always printed as they arrive."}),
     lettered('q', {"quiet", "", "Print no warnings about records."}),
     lettered('t', {"topic", "topic", "The same as the operand.", true}),
 };

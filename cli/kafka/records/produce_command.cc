@@ -34,6 +34,7 @@ constexpr std::array kProduceOptions{
            "Encode values of JSON by this schema; 'topic': by the latest of TOPIC-value."},
     lettered('r', kRegistryOption),
     kRegistryConfigOption,
+    Option{"allow-auto-topic-creation", "", "Do not warn if the topic has to be created."},
     lettered('q', {"quiet", "", "Do not print the number of records."}),
     lettered('t', {"topic", "topic", "The same as the operand."}),
 };
@@ -209,7 +210,8 @@ Result<ProducerPlan> plan_produce(const Options& options, const Config& properti
     AdminSession session(plan.bootstrap, plan.cluster);
     TRY(require_listener(session.runner(), options));
     for (const auto& found : TRY(session.metadata({topic})).topics) {
-        if (kafka::top_error(found) == kafka::ErrorCode::unknown_topic_or_partition) {
+        if (kafka::top_error(found) == kafka::ErrorCode::unknown_topic_or_partition &&
+            !options.has("allow-auto-topic-creation")) {
             fmt::print(stderr,
                        "WARNING: {}\nThe brokers create it if auto.create.topics.enable is set.\n",
                        session.no_such_topic(topic).message);

@@ -72,10 +72,14 @@ Result<Positions> positions_at(AdminSession& session, const admin::Partitions& p
     }
     for (const kafka::TopicPartition& at : partitions) {
         if (!positions.contains(at)) {
+            session.runner().when_slow(
+                fmt::format("The leader of {} does not answer; --partitions reads the others.",
+                            at.to_string()));
             auto found = session.ask_about_one(admin::list_offset(at, query));
             positions[at] = TRY(with_context(at.to_string(), std::move(found))).offset;
         }
     }
+    session.runner().when_slow("");
     return positions;
 }
 
@@ -174,6 +178,9 @@ Status RecordRange::add(std::string_view text, WallTime now) {
 
 Status locate_range(AdminSession& session, const admin::Partitions& partitions,
                     const RecordRange& range, ConsumerPlan& plan) {
+    if (plan.group && !range.to) {
+        return {};
+    }
     const auto look_up = [&](std::int64_t time) {
         return positions_at(session, partitions,
                             {.timestamp = time, .is_committed = plan.fetch.committed_only});

@@ -130,4 +130,28 @@ TEST_CASE("records that were refused are shown again without another fetch") {
     REQUIRE(world.brokers.count(kafka::ApiKey::fetch) == 2);
 }
 
+TEST_CASE("a fetcher stops at an end inside a batch") {
+    World world;
+    world.fetcher.stop_at({{kPartition, 3}}, 5s);
+    world.read({batch_at(0, kafka::Codec::none), batch_at(2, kafka::Codec::none)});
+    world.loop.advance(10s);
+    REQUIRE(world.failure.empty());
+    REQUIRE(world.records.size() == 3);
+    REQUIRE(world.fetcher.positions().at(kPartition) == 3);
+    REQUIRE(world.brokers.count(kafka::ApiKey::fetch) == 1);
+}
+
+TEST_CASE("an end that is not reached is a failure, unless the reader holds the records back") {
+    World world;
+    world.records_max = 1;
+    world.fetcher.stop_at({{kPartition, 3}}, 5s);
+    world.read({batch_at(0, kafka::Codec::none)});
+    world.loop.advance(10s);
+    REQUIRE(world.failure.empty());
+    world.records_max = SIZE_MAX;
+    world.fetcher.resume();
+    world.loop.advance(10s);
+    REQUIRE(world.failure.contains("t-0 was not read to its end"));
+}
+
 }  // namespace partition_fetcher_test
