@@ -290,7 +290,9 @@ void ClusterState::take(std::int32_t broker, const admin::LogDirectories& report
         for (const auto& [at, log] : described->logs) {
             bytes.add(log.partition_size);
             Partition* const partition = find(at.topic, at.partition.value());
-            if (partition != nullptr && !log.is_future_key) {
+            if (partition == nullptr) {
+                unlisted_topic = at.topic.starts_with("__") ? unlisted_topic : at.topic;
+            } else if (!log.is_future_key) {
                 take_size(*partition, broker, log.partition_size, now);
                 take_remote_part(*partition, broker, log);
             }
@@ -435,6 +437,7 @@ void ClusterState::expire(Instant stale) {
 }
 
 void ClusterState::record(WallTime time, bool is_reachable) {
+    sampled_at = time;
     const auto add = [is_reachable](Series& series, auto value,
                                     std::size_t points = kSeriesPointsMax) {
         append(series, is_reachable ? static_cast<double>(value) : kUnknown, points);

@@ -26,6 +26,14 @@ using Series = std::vector<double>;
 // The broker setting that keeps retention and compaction from deleting records.
 inline constexpr std::string_view kRetentionHold = "millrace.retention.hold";
 
+// What the timestamps of a log's records tell. Only `millrace status` reads this, because it has
+// not watched the log.
+struct LogPast {
+    std::int64_t end_for_no_members = kUnknown;   // the end offset kNoMembersPatience ago
+    std::int64_t end_for_no_progress = kUnknown;  // the end offset kNoProgressPatience ago
+    std::int64_t newest_ms = kUnknown;
+};
+
 struct Partition {
     std::int32_t leader = -1;
     Ids replicas;
@@ -43,6 +51,7 @@ struct Partition {
     std::int64_t remote_size = kUnknown;
     std::map<std::int32_t, std::string> bucket_problems;  // by broker
     Standstill open_transaction;
+    LogPast past;
     std::int32_t in_sync_min = kUnknown;  // min.insync.replicas, known only if may_refuse_writes
 
     // A replica that a reassignment is still copying does not count, as in Kafka's own metric.
@@ -139,6 +148,7 @@ struct Member {
 struct Position {
     std::int64_t committed = kUnknown;
     std::int64_t reported_lag = kUnknown;  // of a share group, which finishes records out of order
+    std::int64_t commit_time_ms = kUnknown;  // Apache Kafka does not tell it
     bool is_assigned = false;
     bool has_moved = false;             // since the console first saw it
     Instant seen_at{};                  // when `committed` was first seen
@@ -204,6 +214,8 @@ struct ClusterState {
     bool is_slow = false;  // the metadata is overdue
     bool knows_moves = false;
     Trouble moves_trouble;
+    std::string unlisted_topic;  // one that has had a log without being in the metadata
+    WallTime sampled_at;
     History history;
 
     void take(const kafka::MetadataResponse& response);

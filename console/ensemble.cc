@@ -17,6 +17,9 @@ constexpr Duration kPollFresh = 1s;
 constexpr Duration kPollUsable = 5s;
 constexpr Duration kPollTime = 2s;
 constexpr std::size_t kPollBytesMax = 1 << 20;
+constexpr Duration kVoterSilence = 10s;
+constexpr const char* kEnsembleAdvice =
+    "Start the servers that are down, and read the logs of the others.";
 
 // A server that does not allow the word may well be serving.
 bool refuses_word(const EnsemblePoll::Server& server) {
@@ -135,9 +138,13 @@ std::vector<Problem> ensemble_problems(const std::vector<EnsemblePoll::Server>& 
                                     ? "it has lost the quorum"
                                     : why_not_serving(server);
         if (!why.empty() && !refuses_word(server)) {
-            found.push_back({false, "ensemble",
+            found.push_back({false,
+                             "ensemble",
                              fmt::format("The ZooKeeper server {} is not serving: {}.",
-                                         server.address.to_string(), why)});
+                                         server.address.to_string(), why),
+                             {},
+                             "",
+                             kEnsembleAdvice});
         }
     }
     if (found.empty() || found.size() < servers.size()) {
@@ -150,13 +157,37 @@ std::vector<Problem> ensemble_problems(const std::vector<EnsemblePoll::Server>& 
         found[0].message =
             running == 0
                 ? fmt::format(
-                      "None of the {} ZooKeeper servers answers. The ensemble has no quorum, or the console cannot reach it.",
+                      "None of the {} ZooKeeper servers answers. The ensemble has no quorum, or cannot be reached from here.",
                       servers.size())
                 : fmt::format(
                       "The ensemble has no quorum: {} of its {} servers can be reached, and none has a leader. Until it is back, no partition can get a new leader.",
                       running, servers.size());
     }
     found[0].is_critical = true;
+    return found;
+}
+
+std::vector<Problem> quorum_problems(
+    const kafka::DescribeQuorumResponse::Topic::Partition& quorum) {
+    std::int64_t newest = 0;
+    for (const auto& voter : quorum.current_voters) {
+        newest = std::max(newest, voter.last_fetch_timestamp);
+    }
+    std::vector<Problem> found;
+    for (const auto& voter : quorum.current_voters) {
+        const std::int64_t heard = voter.last_fetch_timestamp;
+        if (voter.log_end_offset < 0 || (heard >= 0 && newest - heard > to_millis(kVoterSilence))) {
+            found.push_back(
+                {false,
+                 "ensemble",
+                 fmt::format(
+                     "The server {} of the metadata quorum is not serving, or cannot be reached.",
+                     voter.replica_id),
+                 {},
+                 "",
+                 kEnsembleAdvice});
+        }
+    }
     return found;
 }
 

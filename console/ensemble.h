@@ -56,5 +56,7 @@ class EnsemblePoll {
 // For the answers to `srvr`.
 void show_ensemble(Call& call, const std::vector<EnsemblePoll::Server>& servers);
 std::vector<Problem> ensemble_problems(const std::vector<EnsemblePoll::Server>& servers);
+// For a broker's description of the ensemble, or of the controllers of a KRaft cluster.
+std::vector<Problem> quorum_problems(const kafka::DescribeQuorumResponse::Topic::Partition& quorum);
 
 }  // namespace millrace::console

@@ -37,7 +37,9 @@ Positions positions_of(const admin::GroupOffsets& offsets, bool is_shared) {
     Positions positions;
     for (const auto& [at, fetched] : offsets) {
         if (!fetched || fetched->offset >= 0 || is_shared) {
-            positions[at] = fetched ? Position{fetched->offset, fetched->lag} : Position{};
+            positions[at] = fetched
+                                ? Position{fetched->offset, fetched->lag, fetched->commit_time_ms}
+                                : Position{};
         }
     }
     return positions;

@@ -16,7 +16,7 @@
 namespace millrace::console {
 namespace {
 
-constexpr std::string_view kLacks = "The console's login lacks";
+constexpr std::string_view kLacks = "The login lacks";
 
 // A broker can return these errors after it has appended a record or stored a change.
 constexpr std::array kErrorsAfterActing{kafka::ErrorCode::unknown_server_error,
@@ -149,9 +149,8 @@ std::string KafkaClient::name_of(const kafka::Target& target) const {
 Trouble KafkaClient::trouble_of(const Error& error, const std::string& peer) {
     const std::string_view cause = trim_text(error.message, ". ");
     if (error.code == Errc::invalid_argument) {
-        return {
-            Trouble::denied,
-            fmt::format("{} has refused the console: {}. Check --command-config.", peer, cause)};
+        return {Trouble::denied,
+                fmt::format("{} has refused the client: {}. Check --command-config.", peer, cause)};
     }
     if (kafka::Client::worth_retrying(error.code) || error.code == Errc::not_found) {
         // The broker may have come back at another address.
@@ -171,6 +170,7 @@ void KafkaClient::describe_links(
         if (links) {
             then(std::move(*links), {});
         } else if (links.error().code == Errc::unsupported) {
+            x_lacks_links = true;
             then({}, {});
         } else {
             then({}, trouble_of(links.error(), "The controller"));

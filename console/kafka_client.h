@@ -82,6 +82,7 @@ class KafkaClient {
     // A cluster that cannot have links, such as Apache Kafka, has an empty list and no trouble.
     void describe_links(
         std::function<void(std::vector<kafka::DescribeLinksResponse::Link>, const Trouble&)> then);
+    bool lacks_links() const { return x_lacks_links; }
 
     // Whether a connected broker knows this version of an API.
     bool offers(std::int32_t broker, kafka::ApiKey key, std::int16_t version);
@@ -114,6 +115,7 @@ class KafkaClient {
     std::string x_bootstrap;
     kafka::ClusterClient x_cluster;
     bool x_is_refreshing = false;
+    bool x_lacks_links = false;
 };
 
 }  // namespace millrace::console

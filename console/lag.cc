@@ -17,38 +17,76 @@ namespace {
 constexpr std::size_t kTrendPointsMax = 30;
 // Markers and aborted records at the end of a quiet log can leave this much lag for good.
 constexpr std::int64_t kTailMax = 4;
+// A log counts as growing if its newest record is this young.
+constexpr Duration kGrowthWindow = 600s;
+
+// Whether the timestamps show a standstill that has begun before the first sample.
+bool has_stood_still(const Position& position, std::int64_t earlier_end, Duration patience,
+                     WallTime now, PartitionLag& result) {
+    if (position.has_moved || earlier_end < 0 || position.committed >= earlier_end - 1) {
+        return false;
+    }
+    const std::int64_t age = position.commit_time_ms < 0 ? 0 : now.millis - position.commit_time_ms;
+    if (age >= to_millis(patience)) {
+        result.waited = patience;
+        return true;
+    }
+    // Consumers also commit offsets that have not changed, so a recent commit proves no progress.
+    const bool may_repeat = age < to_millis(kWatchTime - 1s);
+    result.is_suspect |= may_repeat && result.waited < kWatchTime;
+    return may_repeat && result.waited >= kWatchTime;
+}
+
+bool has_grown(const Position& position, const Partition& log, WallTime now) {
+    const std::int64_t since =
+        position.commit_time_ms < 0
+            ? now.millis - to_millis(kNoMembersPatience + position.standstill.lasted())
+            : std::max(position.commit_time_ms, now.millis - to_millis(kGrowthWindow));
+    return (position.first_end >= 0 && log.end.value > position.first_end) ||
+           log.past.newest_ms > std::max<std::int64_t>(since, 0);
+}
+
+void find_absence(const Position& position, const Partition& log, WallTime now,
+                  PartitionLag& result) {
+    const bool is_overdue = position.standstill.is_overdue(kNoMembersPatience);
+    if (has_grown(position, log, now) &&
+        (is_overdue ||
+         has_stood_still(position, log.past.end_for_no_members, kNoMembersPatience, now, result))) {
+        result.hindrance = Hindrance::no_members;
+    } else if (is_overdue || !position.has_moved) {
+        // Consumers that choose their own partitions commit without being members.
+        result.hindrance = Hindrance::idle;
+    }
+}
 
 // A lag of 1 can be a transaction marker, which some consumers never commit.
 void find_standstill(const Group& group, const Position& position, const Partition& log,
-                     PartitionLag& result) {
+                     WallTime now, PartitionLag& result) {
     const std::int64_t to_stable = log.stable - position.committed;
-    if (log.stable >= 0 && (to_stable == 0 || to_stable == 1) &&
-        log.open_transaction.is_overdue(kTransactionPatience)) {
+    const bool is_held = log.stable >= 0 && (to_stable == 0 || to_stable == 1);
+    if (is_held && log.open_transaction.is_overdue(kTransactionPatience)) {
         result.hindrance = Hindrance::open_transaction;
         result.waited = log.open_transaction.lasted();
         return;
     }
+    result.is_suspect = is_held && log.stable < log.end.value && !position.has_moved;
     if (result.lag <= 1 || !group.knows_members()) {
         return;
     }
-    const Standstill& pause = position.standstill;
-    result.waited = pause.lasted();
-    if (!group.members.empty()) {
-        // The members may have left this topic, or be waiting for a transaction that is not late.
-        const bool is_reading =
-            position.is_assigned ||
-            (kafka::group_state_of(group.state) != kafka::GroupState::stable && position.has_moved);
-        const bool is_tail = result.lag <= kTailMax && log.end.value == position.first_end;
-        const bool is_held = log.stable >= 0 && (to_stable == 0 || to_stable == 1);
-        if (is_reading && !is_tail && !is_held && pause.is_overdue(kNoProgressPatience)) {
-            result.hindrance = Hindrance::no_progress;
-        }
-    } else if (pause.is_overdue(kNoMembersPatience)) {
-        const bool has_grown = position.first_end >= 0 && log.end.value > position.first_end;
-        result.hindrance = has_grown ? Hindrance::no_members : Hindrance::idle;
-    } else if (!position.has_moved) {
-        // Consumers that choose their own partitions commit without being members.
-        result.hindrance = Hindrance::idle;
+    result.waited = position.standstill.lasted();
+    if (group.members.empty()) {
+        return find_absence(position, log, now, result);
+    }
+    // The members may have left this topic, or be waiting for a transaction that is not late.
+    const bool is_reading =
+        position.is_assigned ||
+        (kafka::group_state_of(group.state) != kafka::GroupState::stable && position.has_moved);
+    const bool is_tail = result.lag <= kTailMax && log.end.value == position.first_end;
+    if (is_reading && !is_tail && !is_held &&
+        (position.standstill.is_overdue(kNoProgressPatience) ||
+         has_stood_still(position, log.past.end_for_no_progress, kNoProgressPatience, now,
+                         result))) {
+        result.hindrance = Hindrance::no_progress;
     }
 }
 
@@ -85,6 +123,7 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
         } else if (position.has_moved || position.reported_lag >= 0) {
             result.lag = std::max<std::int64_t>(position.reported_lag, 0);
         }
+        result.is_suspect = result.hindrance == Hindrance::none && !position.has_moved;
         return result;
     }
     const std::int64_t left =
@@ -99,7 +138,7 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
         result.lost = start - position.committed;
         result.hindrance = has_left ? Hindrance::none : Hindrance::records_lost;
     } else if (!result.is_stale && !has_left) {
-        find_standstill(group, position, *log, result);
+        find_standstill(group, position, *log, state.sampled_at, result);
     }
     return result;
 }

@@ -29,6 +29,9 @@ std::optional<std::string> hindrance_name(Hindrance hindrance);
 inline constexpr Duration kTransactionPatience = 1500ms;
 inline constexpr Duration kNoMembersPatience = 10s;
 inline constexpr Duration kNoProgressPatience = 90s;
+// How long an offset is watched instead, if LogPast shows that records have waited that long.
+// Consumers commit every 5 seconds by default.
+inline constexpr Duration kWatchTime = 7s;
 
 struct PartitionLag {
     std::int64_t lag = kUnknown;  // counts only what is still in the log
@@ -36,6 +39,7 @@ struct PartitionLag {
     bool is_stale = false;
     Hindrance hindrance = Hindrance::none;
     Duration waited{};
+    bool is_suspect = false;  // the samples of the next kWatchTime may show a hindrance
 };
 
 struct GroupLag {

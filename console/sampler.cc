@@ -120,8 +120,11 @@ void Sampler::take_metadata(const kafka::MetadataResponse* metadata, const Troub
         }
     }
     const auto finish = [this, number = x_started] { finish_sample(number); };
-    x_timer = x_loop.run_after(kProbeWait, x_life.guard(finish));
-    std::move(open).wait(finish);
+    x_timer = x_loop.run_after(x_patience.value_or(kProbeWait), x_life.guard(finish));
+    std::move(open).wait([this, finish, number = x_started] {
+        x_completed = number;
+        finish();
+    });
 }
 
 void Sampler::finish_sample(std::uint64_t number) {
@@ -134,15 +137,18 @@ void Sampler::finish_sample(std::uint64_t number) {
         x_state.is_kraft |= broker.is_live && x_link.offers(id, kUnregisterBroker, 0);
     }
     const Duration pause = interval();
-    x_state.expire(x_loop.now() - 3 * pause);
-    x_state.links.expire(x_loop.now() - 3 * pause);
-    x_state.backup.expire(x_loop.now() - 3 * pause);
+    const Instant stale = x_loop.now() - 3 * pause - x_patience.value_or(0s);
+    x_state.expire(stale);
+    x_state.links.expire(stale);
+    x_state.backup.expire(stale);
     x_state.record(x_loop.wall_now(), !x_trouble);
     x_loop.cancel(x_timer);
     if (x_finished < x_wanted) {
         return sample();
     }
-    x_timer = x_loop.run_after(pause, x_life.guard([this] { sample(); }));
+    if (!x_patience) {
+        x_timer = x_loop.run_after(pause, x_life.guard([this] { sample(); }));
+    }
     for (const auto& waiting : std::exchange(x_waiting, {})) {
         waiting();
     }
@@ -242,11 +248,11 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
 }
 
 void Sampler::mark_slow() {
-    const Instant limit = x_loop.now() - kHangTime;
+    const Instant limit = x_loop.now() - x_patience.value_or(kHangTime);
     x_state.is_slow = x_sampling_since && *x_sampling_since < limit;
     for (auto& [id, broker] : x_state.brokers) {
         const auto since = x_probing_since.find(id);
-        broker.is_slow = since != x_probing_since.end() && since->second < limit;
+        broker.is_slow = since != x_probing_since.end() && since->second <= limit;
     }
 }
 

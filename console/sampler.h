@@ -21,9 +21,11 @@ class Sampler {
     // Sampling stops when no page has asked for this long.
     static constexpr Duration kIdleTime = std::chrono::minutes(10);
 
-    // Nobody else sends requests on the links.
-    Sampler(runtime::Loop& loop, KafkaClient& link, KafkaClient& settings_link)
-        : x_loop(loop), x_link(link), x_settings(settings_link, x_state) {}
+    // Nobody else sends requests on the links. With `patience`, a sample waits that long for all
+    // brokers, and the next one is taken only after invalidate().
+    Sampler(runtime::Loop& loop, KafkaClient& link, KafkaClient& settings_link,
+            std::optional<Duration> patience = std::nullopt)
+        : x_loop(loop), x_link(link), x_patience(patience), x_settings(settings_link, x_state) {}
 
     // Runs `then` once the state has been read, which is at once for all but the first call. Fails
     // the call instead while the cluster is unreachable.
@@ -34,6 +36,9 @@ class Sampler {
     void invalidate(const std::string& topic);
     // Without this, a deleted group would stay for a few samples, like one that is moving.
     void forget_group(const std::string& id) { x_state.groups.erase(id); }
+    ClusterState& state() { return x_state; }
+    // Whether every request of the last sample has ended.
+    bool is_complete() const { return x_completed == x_started; }
 
  private:
     void sample();
@@ -50,6 +55,7 @@ class Sampler {
 
     runtime::Loop& x_loop;
     KafkaClient& x_link;
+    std::optional<Duration> x_patience;
     ClusterState x_state;
     SettingsProbe x_settings;
     Trouble x_trouble;  // of the last Metadata request
@@ -63,6 +69,7 @@ class Sampler {
     bool x_is_describing_backup = false;
     std::uint64_t x_started = 0;  // the number of the latest sample
     std::uint64_t x_finished = 0;
+    std::uint64_t x_completed = 0;
     std::uint64_t x_wanted = 1;  // calls wait until this sample has finished
     Instant x_used_at;
     runtime::TimerId x_timer = runtime::TimerId::none;

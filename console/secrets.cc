@@ -20,7 +20,8 @@ constexpr std::size_t kScreenedJsonBytesMax = 256 << 10;
 // These count wherever they stand.
 constexpr auto kSecretStems = std::to_array<std::string_view>(
     {"password", "passwd", "passphrase", "credential", "scramsha", "jaas", "authorization",
-     "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey"});
+     "privatekey", "keystorekey", "apikey", "accesskey", "storedkey", "serverkey", "authuserinfo",
+     "superdigest"});
 // These are short enough to occur by chance, as in "tokenizer" or "ship to Kenya".
 constexpr auto kSecretWords = std::to_array<std::string_view>({"secret", "token", "pwd", "hmac"});
 constexpr auto kHarmlessStems = std::to_array<std::string_view>(
@@ -202,6 +203,28 @@ std::optional<std::string> screen_znode(std::string_view path, std::string_view 
     // The reader of JSON stops at a zero byte, so the document lacks the data that follows one.
     const bool is_whole = !trim_text(data, std::string_view("\0", 1)).contains('\0');
     return is_whole ? std::optional(document.dump()) : std::nullopt;
+}
+
+std::string screen_lines(std::string_view text) {
+    std::string shown;
+    // The tail of a log may begin within a key.
+    bool is_in_key = text.find("-----END") < text.find("-----BEGIN");
+    bool is_continued = false;
+    for (const std::string_view line : split_text(trim_text(text, "\n"), '\n')) {
+        json document = line.starts_with('{') ? json_or_null(line) : json();
+        if (document.is_object()) {
+            (void)hide_in(document);
+            shown += document.dump() + "\n";
+            continue;
+        }
+        is_in_key |= line.contains("-----BEGIN");
+        const bool is_hidden =
+            is_in_key || is_continued || names_secret(line) || has_url_password(line);
+        shown.append(is_hidden ? kHidden : line).push_back('\n');
+        is_in_key &= !line.contains("-----END");
+        is_continued = is_hidden && trim_text(line, " \r").ends_with('\\');
+    }
+    return shown;
 }
 
 std::string screen_acl_id(std::string_view scheme, std::string_view id) {

@@ -18,6 +18,9 @@ bool embeds_secret(std::string_view value);
 // kHidden. For other data with a secret, and for a path that suggests one, the result is empty.
 std::optional<std::string> screen_znode(std::string_view path, std::string_view data);
 
+// A log, or JSON Lines. A line with a secret is replaced by kHidden; in JSON, only the secret is.
+std::string screen_lines(std::string_view text);
+
 // The ID of an ACL entry without the password hash that the digest scheme has in it.
 std::string screen_acl_id(std::string_view scheme, std::string_view id);
 

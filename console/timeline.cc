@@ -18,13 +18,10 @@ constexpr Duration kSparedTime = 30s;
 constexpr const char* kSilent = "does not answer";
 constexpr const char* kTooOld = "has not served the request, and may run a release without events";
 
-struct PlacedEvent {
-    std::int32_t broker;
-    const kafka::DescribeEventsResponse::Event* event;
-};
+}  // namespace
 
 nlohmann::json event_json(const PlacedEvent& placed) {
-    const auto& event = *placed.event;
+    const auto& event = placed.event;
     const auto* first = event.subjects.empty() ? nullptr : &event.subjects.front();
     return object({{"time", event.time_ms},
                    {"broker", placed.broker},
@@ -37,15 +34,16 @@ nlohmann::json event_json(const PlacedEvent& placed) {
                    {"group", first != nullptr && first->scope == "group" ? first->name : ""}});
 }
 
-}  // namespace
+std::string BrokerEvents::warning(std::int32_t broker) const {
+    return fmt::format("The events of broker {} are missing, because it {}.", broker, gap);
+}
 
 void show_events(Call& call, const ClusterEvents& brokers) {
     std::vector<PlacedEvent> all;
     std::int64_t since = kUnknown;
     for (const auto& [id, broker] : brokers) {
         if (!broker.gap.empty()) {
-            call.warn(
-                fmt::format("The events of broker {} are missing, because it {}.", id, broker.gap));
+            call.warn(broker.warning(id));
             continue;
         }
         const auto& events = broker.response.events;
@@ -55,16 +53,14 @@ void show_events(Call& call, const ClusterEvents& brokers) {
             (broker.response.has_more || broker.response.has_gap) && oldest != events.end();
         since = std::max(since, is_cut ? oldest->time_ms : broker.response.started_ms);
         for (const auto& event : events) {
-            all.push_back({id, &event});
+            all.push_back({id, event});
         }
     }
-    std::ranges::sort(all, std::greater(), [](const PlacedEvent& one) {
-        return std::tuple(one.event->time_ms, one.broker, one.event->position);
-    });
+    std::ranges::sort(all, std::greater(), &PlacedEvent::order);
     std::vector<Row> rows;
     for (const PlacedEvent& one : all) {
-        if (call.text("only") != "problems" || one.event->is_loss || one.event->level != "info") {
-            rows.push_back({one.event->text, &one});
+        if (call.text("only") != "problems" || one.is_problem()) {
+            rows.push_back({one.event.text, &one});
         }
     }
     const auto render = [](const Row& row) { return event_json(row.as<PlacedEvent>()); };
@@ -76,18 +72,29 @@ void Timeline::read(const CallPtr& call, const ClusterState& state) {
                                                .group = call->text("group"),
                                                .kind = call->text("kind"),
                                                .max_events = kEventsPerBroker};
+    collect(request, state, {}, [call](const ClusterEvents& found) { show_events(*call, found); });
+}
+
+void Timeline::collect(const kafka::DescribeEventsRequest& request, const ClusterState& state,
+                       const ClusterEvents& earlier,
+                       const std::function<void(const ClusterEvents&)>& then) {
     const auto found = std::make_shared<ClusterEvents>();
     runtime::CountDown asked;
     for (const auto& [id, broker] : state.brokers) {
         (*found)[id].gap = broker.is_live ? kSilent : "is down";
+        kafka::DescribeEventsRequest next = request;
+        if (const auto last = earlier.find(id); last != earlier.end()) {
+            next.started_ms = last->second.response.started_ms;
+            next.position = last->second.response.position;
+        }
         if (broker.is_live) {
-            greet(id, request, [found, id, done = asked.add()](BrokerEvents events) {
+            greet(id, next, [found, id, done = asked.add()](BrokerEvents events) {
                 (*found)[id] = std::move(events);
                 done();
             });
         }
     }
-    const auto show = [call, found] { show_events(*call, *found); };
+    const auto show = [then, found] { then(*found); };
     const auto timer = x_loop.run_after(kEventsPatience, x_life.guard(show));
     std::move(asked).wait([this, timer, show] {
         x_loop.cancel(timer);

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <tuple>
 
 #include "console/cluster_state.h"
 #include "lib/kafka/client/cluster_client.h"
@@ -13,8 +14,19 @@ namespace millrace::console {
 struct BrokerEvents {
     std::string gap;  // why there is no response, as the end of a sentence about the broker
     kafka::DescribeEventsResponse response = {};
+
+    std::string warning(std::int32_t broker) const;
 };
 using ClusterEvents = std::map<std::int32_t, BrokerEvents>;
+
+struct PlacedEvent {
+    std::int32_t broker;
+    kafka::DescribeEventsResponse::Event event;
+
+    auto order() const { return std::tuple(event.time_ms, broker, event.position); }
+    bool is_problem() const { return event.is_loss || event.level != "info"; }
+};
+nlohmann::json event_json(const PlacedEvent& placed);
 
 // The newest event comes first. Pure.
 void show_events(Call& call, const ClusterEvents& brokers);
@@ -26,6 +38,10 @@ class Timeline {
         : x_loop(loop), x_cluster(loop, network, std::move(bootstrap), std::move(options)) {}
 
     void read(const CallPtr& call, const ClusterState& state);
+    // Continues after each broker's response in `earlier`. `then` runs again if an answer is late.
+    void collect(const kafka::DescribeEventsRequest& request, const ClusterState& state,
+                 const ClusterEvents& earlier,
+                 const std::function<void(const ClusterEvents&)>& then);
 
  private:
     using Then = std::function<void(BrokerEvents)>;

@@ -21,6 +21,30 @@ constexpr double kFillingShareOfLogs = 0.15;
 
 using Problems = std::vector<Problem>;
 
+void advise(Problems& found, std::string next, std::string cause = "") {
+    found.back().next = std::move(next);
+    found.back().cause = std::move(cause);
+}
+
+// Why replicas of the partition do not serve.
+std::string replica_faults(const ClusterState& state, const Partition& partition) {
+    std::vector<std::string> faults;
+    for (const std::int32_t id : partition.replicas) {
+        const char* const fault = !state.brokers.at(id).is_live ? "is down"
+                                  : std::ranges::count(partition.offline, id) > 0
+                                      ? "has it in an offline log directory"
+                                  : partition.is_out_of_sync(id) ? "runs, but is not in sync"
+                                                                 : nullptr;
+        if (fault != nullptr) {
+            faults.push_back(fmt::format("Broker {} {}.", id, fault));
+        }
+    }
+    for (const auto& [id, problem] : partition.bucket_problems) {
+        faults.push_back(fmt::format("Broker {} reports: {}.", id, problem));
+    }
+    return fmt::format("{}", fmt::join(faults, " "));
+}
+
 // "3 partitions have no leader, among them orders-1."
 void add_partitions(const ClusterState& state, bool (Partition::*has_it)() const, Problem problem,
                     Problems& found) {
@@ -34,6 +58,9 @@ void add_partitions(const ClusterState& state, bool (Partition::*has_it)() const
             // A topic of the user's is a better example than an internal one.
             if (++count == 1 || (example.starts_with("__") && !topic.is_internal)) {
                 example = fmt::format("{}-{}", name, i);
+                problem.cause = replica_faults(state, topic.partitions[i]);
+                problem.next =
+                    "Repair those brokers. For the history, run: millrace events --topic " + name;
             }
         }
     }
@@ -62,6 +89,9 @@ void add_refusing_topics(const ClusterState& state, Problems& found) {
                      name, first - topic.partitions.begin(),
                      counted(std::ssize(first->isr), "replica"), first->in_sync_min),
                  name});
+            advise(found,
+                   "Bring the replicas back. To see them, run: millrace topics describe " + name,
+                   replica_faults(state, *first));
         }
     }
     if (count > kNamedMax) {
@@ -72,11 +102,16 @@ void add_refusing_topics(const ClusterState& state, Problems& found) {
 }
 
 void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
-    const auto add = [&](bool is_critical, std::string message) {
-        found.push_back({is_critical, "brokers", std::move(message), std::to_string(id)});
-    };
+    const auto add =
+        [&](bool is_critical, std::string message,
+            const char* next =
+                "Read the broker's log, and check that its advertised address can be reached.") {
+            found.push_back(
+                {is_critical, "brokers", std::move(message), std::to_string(id), "", next});
+        };
     if (!broker.is_live) {
-        return add(false, fmt::format("Broker {} is down.", id));
+        return add(false, fmt::format("Broker {} is down.", id),
+                   "Start it. The end of its log says why it has stopped.");
     }
     if (broker.offsets_trouble) {
         add(false, broker.offsets_trouble.message);
@@ -90,7 +125,8 @@ void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
         const DiskUse use = disk_use(directory);
         if (directory.is_offline) {
             add(false,
-                fmt::format("The log directory {} of broker {} is offline.", directory.path, id));
+                fmt::format("The log directory {} of broker {} is offline.", directory.path, id),
+                "Repair or replace the disk, and restart the broker.");
         } else if (use > DiskUse::normal) {
             add(use == DiskUse::nearly_full,
                 fmt::format(
@@ -98,8 +134,8 @@ void add_broker(std::int32_t id, const Broker& broker, Problems& found) {
                     directory.path, id, use == DiskUse::filling ? "filling" : "nearly full",
                     size_text(directory.usable_bytes), size_text(directory.total_bytes),
                     directory.reserve_bytes < 0 ? ", by default" : " of",
-                    size_text(
-                        kafka::disk_reserve(directory.reserve_bytes, directory.total_bytes))));
+                    size_text(kafka::disk_reserve(directory.reserve_bytes, directory.total_bytes))),
+                "Enlarge the disk, shorten the retention, or move partitions with: millrace rebalance");
         }
     }
 }
@@ -117,6 +153,7 @@ void add_retention_hold(const ClusterState& state, Problems& found) {
              fmt::format(
                  "Retention and compaction are on hold on broker{} {}, so the logs only grow. Check the topics' retention, and then confirm it to end the hold ({}).",
                  holding.size() == 1 ? "" : "s", fmt::join(holding, ", "), kRetentionHold)});
+        advise(found, "Check the retention of each topic with: millrace topics describe TOPIC");
     }
 }
 
@@ -133,6 +170,10 @@ void add_groups(const ClusterState& state, Problems& found) {
             ++unnamed;
         } else {
             found.push_back({false, "groups", explain_lag(state, id, lag), id});
+            advise(found, lag.worst.hindrance == Hindrance::open_transaction
+                              ? "Find its producer with: millrace kafka-transactions list"
+                              : "Check its consumers and offsets with: millrace groups describe " +
+                                    (shown_name(id) == id ? id : "GROUP"));
         }
     }
     if (unnamed > 0) {
@@ -155,6 +196,8 @@ void add_links(const ClusterState& state, Problems& found) {
                                      stopped > 0 ? counted(stopped, "stopped partition")
                                                  : counted(std::ssize(link.problems), "problem")),
                          link.name});
+        advise(found, "Run: millrace link status",
+               link.problems.empty() ? "" : link.problems[0].message);
     }
     if (count > kNamedMax) {
         found.push_back(
@@ -166,8 +209,11 @@ void add_links(const ClusterState& state, Problems& found) {
 // The page of the backup has the causes, which may quote the store.
 void add_backup(const ClusterBackup& backup, Problems& found) {
     const ClusterBackup::Described& described = backup.described();
-    const auto add = [&found](std::string message, bool is_critical = false) {
+    const auto add = [&](std::string message, bool is_critical = false) {
         found.push_back({is_critical, "backup", std::move(message)});
+        advise(found, "Run: millrace backup status",
+               described.problem.empty() && !described.warnings.empty() ? described.warnings[0]
+                                                                        : described.problem);
     };
     if (described.is_closed) {
         add("Clients wait for a restore of the whole cluster.", true);
@@ -219,6 +265,8 @@ std::vector<Problem> problems_of(const ClusterState& state) {
     add_refusing_topics(state, found);
     if (state.controller < 0) {
         found.push_back({true, "brokers", "The cluster has no controller."});
+        advise(found,
+               "Check that the coordinators have a quorum, and read the logs of the brokers.");
     }
     if (state.is_slow) {
         found.push_back({false, "brokers", "The cluster is slow to answer."});
@@ -238,6 +286,52 @@ std::vector<Problem> problems_of(const ClusterState& state) {
     add_links(state, found);
     add_backup(state.backup, found);
     return found;
+}
+
+std::vector<std::string> gaps_of(const ClusterState& state) {
+    std::vector<std::string> gaps;
+    if (state.links.trouble() && state.links.all().empty()) {
+        gaps.push_back("The links cannot be read. " + state.links.trouble().message);
+    }
+    if (state.backup.trouble() && !state.backup.exists()) {
+        gaps.push_back("The backup cannot be read. " + state.backup.trouble().message);
+    }
+    std::int64_t silent = 0;
+    for (const auto& [name, topic] : state.topics) {
+        silent += std::ranges::count_if(topic.partitions, [](const Partition& one) {
+            return !one.is_offline() && one.end.value < 0;
+        });
+    }
+    if (silent > 0) {
+        gaps.push_back(
+            fmt::format("The leaders of {} report no offsets.", counted(silent, "partition")));
+    }
+    const auto unread = std::ranges::count_if(state.groups, [&state](const auto& entry) {
+        const Group& group = entry.second;
+        return !group.knows_offsets() ||
+               (!group.knows_members() && lag_of(state, group).lag.value > 1);
+    });
+    if (unread > 0) {
+        gaps.push_back(
+            fmt::format("The offsets or members of {} cannot be read.", counted(unread, "group")));
+    }
+    return gaps;
+}
+
+bool is_undecided(const ClusterState& state) {
+    // The first cut follows soon after the start of a cluster.
+    bool is_open = state.backup.is_too_old() && state.backup.age_ms() == kUnknown &&
+                   state.backup.described().problem.empty();
+    for (const auto& [name, topic] : state.topics) {
+        is_open |= !topic.settings_read_at &&
+                   std::ranges::any_of(topic.partitions, &Partition::may_refuse_writes);
+    }
+    for (const auto& [id, group] : state.groups) {
+        for (const auto& entry : group.positions) {
+            is_open |= lag_of(state, group, entry).is_suspect;
+        }
+    }
+    return is_open;
 }
 
 }  // namespace millrace::console

@@ -15,6 +15,9 @@ struct Problem {
     const char* view = "";  // the page that has the details
     std::string message;
     std::optional<std::string> subject{};  // the broker, topic, group or link on that page
+    // These two are for `millrace status`, which has no such page.
+    std::string cause{};  // unless the message names it
+    std::string next{};
 };
 
 // So many topics or groups are named for each kind of problem. The others are counted.
@@ -25,5 +28,9 @@ enum class DiskUse { unknown, normal, filling, nearly_full };
 DiskUse disk_use(const LogDirectory& directory);
 
 std::vector<Problem> problems_of(const ClusterState& state);
+// Sentences about what keeps those rules from deciding, beside the warnings of the overview.
+std::vector<std::string> gaps_of(const ClusterState& state);
+// Whether the samples of the next kWatchTime may change the problems although the cluster does not.
+bool is_undecided(const ClusterState& state);
 
 }  // namespace millrace::console

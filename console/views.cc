@@ -60,7 +60,7 @@ void warn_of_in_sync_min(Call& call, const ClusterState& state) {
     }
     if (undecided > 0) {
         call.warn(fmt::format(
-            "For {}, min.insync.replicas has not been read, so writes may be refused. The console needs the right DescribeConfigs on the topics.",
+            "For {}, min.insync.replicas has not been read, so writes may be refused. The login needs the right DescribeConfigs on the topics.",
             counted(undecided, "under-replicated topic")));
     }
 }

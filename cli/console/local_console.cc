@@ -24,13 +24,16 @@ void enable_console_log() {
 Result<runtime::Endpoint> listen_for_browsers(console::Console& server, const runtime::Endpoint& at,
                                               std::string_view port_option) {
     auto local = server.listen(at);
-    if (local || local.error().code != Errc::address_in_use) {
-        return local;
-    }
-    const std::string user = port_user(at.port);
-    return fail(Errc::address_in_use,
-                fmt::format("port {} is in use by {}; stop it, or choose another port with {}",
-                            at.port, user.empty() ? "another program" : user, port_option));
+    return local || local.error().code != Errc::address_in_use
+               ? local
+               : fail(port_in_use(at.port, port_option));
+}
+
+Error port_in_use(std::uint16_t port, std::string_view option) {
+    const std::string user = port_user(port);
+    return {Errc::address_in_use,
+            fmt::format("port {} is in use by {}; stop it, or choose another port with {}", port,
+                        user.empty() ? "another program" : user, option)};
 }
 
 Result<LocalConsole::Plan> LocalConsole::Plan::of(const Options& options) {

@@ -25,7 +25,9 @@ inline constexpr std::string_view kConsoleHost = "127.0.0.1";
 std::string make_console_token();
 // The tools log only errors. This adds the console's lines about changes and refused logins.
 void enable_console_log();
-// Errors: those of Console::listen, with the program that has the port and the option to change.
+// Names the program that has the port, and the option to change.
+Error port_in_use(std::uint16_t port, std::string_view option);
+// Errors: those of Console::listen, and port_in_use.
 Result<runtime::Endpoint> listen_for_browsers(console::Console& server, const runtime::Endpoint& at,
                                               std::string_view port_option);
 

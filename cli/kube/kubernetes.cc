@@ -10,6 +10,7 @@
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/server_process.h"
+#include "cli/kube/kubectl.h"
 #include "cli/kube/local_mode.h"
 #include "cli/kube/resource_report.h"
 #include "lib/base/json.h"
@@ -28,6 +29,7 @@ constexpr std::array kPluginOptions{
     Option{"leaders", "", "With rebalance: balance only leadership, and move no data."},
     Option{"approve", "revision", "With rebalance: execute this revision of the proposal."},
     Option{"stop", "", "With rebalance: cancel the moves in progress."},
+    lettered('o', {"output", "file", "With bundle: the archive to write."}),
 };
 constexpr Usage kPluginUsage{
     .program = "kubectl millrace",
@@ -37,7 +39,8 @@ constexpr Usage kPluginUsage{
         "  why [NAME]         explain what is not ready; exits with status 1 if there is anything\n"
         "  roll NAME          safely restart a node, or all nodes of a pool, cluster or ensemble\n"
         "  drain BROKER       move all partitions off a broker, which keeps running\n"
-        "  rebalance CLUSTER  propose moves that balance the brokers\n\n"
+        "  rebalance CLUSTER  propose moves that balance the brokers\n"
+        "  bundle             collect resources and logs for a bug report\n\n"
         "NAME may be KIND/NAME.",
     .options = kPluginOptions,
     .operands = "COMMAND [NAME]",
@@ -51,9 +54,32 @@ constexpr std::string_view kAnnotationRestart = "millrace.dev/restart";
 constexpr Duration kProposalTime = 60s;
 constexpr Duration kProposalPause = 500ms;
 
+// Replaces this process with the program.
+int become(const Invocation& invocation, std::vector<std::string>& words) {
+    ::execv(words.front().c_str(), pointers_to(words).data());
+    return failure(invocation,
+                   fmt::format("{} cannot be started: {}", words.front(), std::strerror(errno)));
+}
+
 class Plugin {
  public:
-    explicit Plugin(const Options& options) : x_options(options) {}
+    Plugin(const Invocation& invocation, const Options& options)
+        : x_invocation(invocation), x_options(options) {}
+
+    Result<int> bundle(const std::string& name) {
+        if (!name.empty()) {
+            return usage_error(x_invocation,
+                               "bundle collects the whole namespace and takes no name");
+        }
+        std::vector<std::string> words{x_invocation.bin_directory + "/millrace", "bundle",
+                                       "--kubernetes"};
+        for (const char* option : {"namespace", "context", "kubeconfig", "output"}) {
+            if (const auto value = x_options.text(option)) {
+                words.push_back(fmt::format("--{}={}", option, *value));
+            }
+        }
+        return become(x_invocation, words);
+    }
 
     Result<int> status(const std::string& name) {
         fmt::print("{}", status_text(x_list, with_dependencies(x_list, TRY(find(name)))));
@@ -120,7 +146,7 @@ class Plugin {
         }
         const bool executes = found && field_text(*found->front(), "/status/phase") == "Executing";
         if (found && !executes) {
-            TRY(run({"delete", type_of(*found->front()), own}));
+            TRY(run_kubectl(x_options, {"delete", type_of(*found->front()), own}));
         }
         if (!executes) {
             const json made = {{"apiVersion", "millrace.dev/v1alpha1"},
@@ -129,38 +155,16 @@ class Plugin {
                                {"spec",
                                 {{"clusterRef", {{"name", cluster}}},
                                  {"mode", x_options.has("leaders") ? "Leaders" : "Full"}}}};
-            TRY(run({"create", "--filename=-"}, made.dump()));
+            TRY(run_kubectl(x_options, {"create", "--filename=-"},
+                            "printf %s " + quoted_for_shell(made.dump()) + " |"));
         }
         return show_proposal(cluster, own);
     }
 
  private:
-    // What kubectl prints. Its errors go to standard error as they are.
-    Result<std::string> run(const std::vector<std::string>& words,
-                            const std::string& input = "") const {
-        std::string line = fmt::format("printf %s {} | kubectl", quoted_for_shell(input));
-        for (const char* option : {"namespace", "context", "kubeconfig"}) {
-            if (const auto value = x_options.text(option)) {
-                line += " " + quoted_for_shell(fmt::format("--{}={}", option, *value));
-            }
-        }
-        for (const std::string& word : words) {
-            line += " " + quoted_for_shell(word);
-        }
-        const auto output = run_shell_line(line);
-        if (!output) {
-            return fail(Errc::io_error,
-                        fmt::format("kubectl cannot be started: {}", std::strerror(errno)));
-        }
-        if (!output->succeeded) {
-            return fail(Errc::io_error, fmt::format("kubectl {} {} failed", words[0], words[1]));
-        }
-        return output->text;
-    }
-
     Result<json> kubectl(std::vector<std::string> words) const {
         words.emplace_back("--output=json");
-        json answer = json_or_null(TRY(run(words)));
+        json answer = json_or_null(TRY(run_kubectl(x_options, words)));
         if (!answer.is_object()) {
             return fail(Errc::malformed, "kubectl printed no JSON object");
         }
@@ -245,6 +249,7 @@ class Plugin {
         return exit_ok;
     }
 
+    const Invocation& x_invocation;
     const Options& x_options;
     EventRunner x_runner;
     json x_list;  // all resources of the namespace, read once
@@ -256,14 +261,17 @@ struct Verb {
     bool needs_name = true;
 };
 constexpr std::array kVerbs{Verb{"status", &Plugin::status, false},
-                            Verb{"why", &Plugin::why, false}, Verb{"roll", &Plugin::roll},
-                            Verb{"drain", &Plugin::drain}, Verb{"rebalance", &Plugin::rebalance}};
+                            Verb{"why", &Plugin::why, false},
+                            Verb{"roll", &Plugin::roll},
+                            Verb{"drain", &Plugin::drain},
+                            Verb{"rebalance", &Plugin::rebalance},
+                            Verb{"bundle", &Plugin::bundle, false}};
 
 // What is wrong with the line; empty: nothing.
 std::string misuse_of(const Options& options, const Verb* verb) {
     const std::vector<std::string>& words = options.operands();
     if (verb == kVerbs.end()) {
-        return "name one of status, why, roll, drain and rebalance";
+        return "name one of status, why, roll, drain, rebalance and bundle";
     }
     if (words.size() > 2 || (verb->needs_name && (words.size() < 2 || words[1].empty()))) {
         return fmt::format("{} takes one name", verb->name);
@@ -271,7 +279,8 @@ std::string misuse_of(const Options& options, const Verb* verb) {
     for (const auto& [option, owner] : {std::pair("undo", "drain"),
                                         {"leaders", "rebalance"},
                                         {"approve", "rebalance"},
-                                        {"stop", "rebalance"}}) {
+                                        {"stop", "rebalance"},
+                                        {"output", "bundle"}}) {
         if (options.has(option) && verb->name != owner) {
             return fmt::format("--{} belongs to {}", option, owner);
         }
@@ -308,6 +317,28 @@ constexpr Usage kImportUsage{
 
 }  // namespace
 
+Result<std::string> run_kubectl(const Options& options, const std::vector<std::string>& words,
+                                std::string_view before) {
+    std::string line = fmt::format("{} kubectl", before);
+    for (const char* option : {"namespace", "context", "kubeconfig"}) {
+        if (const auto value = options.text(option)) {
+            line += " " + quoted_for_shell(fmt::format("--{}={}", option, *value));
+        }
+    }
+    for (const std::string& word : words) {
+        line += " " + quoted_for_shell(word);
+    }
+    const auto output = run_shell_line(line);
+    if (!output) {
+        return fail(Errc::io_error,
+                    fmt::format("kubectl cannot be started: {}", std::strerror(errno)));
+    }
+    if (!output->succeeded) {
+        return fail(Errc::io_error, fmt::format("kubectl {} {} failed", words[0], words[1]));
+    }
+    return output->text;
+}
+
 Result<int> kubectl_plugin(const Invocation& invocation) {
     const auto options = read_options(kPluginUsage, invocation);
     if (!options) {
@@ -318,7 +349,7 @@ Result<int> kubectl_plugin(const Invocation& invocation) {
     if (const std::string misuse = misuse_of(*options, verb); !misuse.empty()) {
         return usage_error(invocation, misuse);
     }
-    Plugin plugin(*options);
+    Plugin plugin(invocation, *options);
     return (plugin.*verb->run)(words.size() > 1 ? words[1] : "");
 }
 
@@ -349,9 +380,7 @@ int import_resources(const Invocation& invocation) {
         }
         words.push_back("--import-namespace=" + *name);
     }
-    ::execv(words.front().c_str(), pointers_to(words).data());
-    return failure(invocation,
-                   fmt::format("{} cannot be started: {}", words.front(), std::strerror(errno)));
+    return become(invocation, words);
 }
 
 }  // namespace millrace::cli

@@ -1,19 +1,19 @@
 // millrace status and millrace down, and what they share with up.
+
 #include "cli/kube/local_mode.h"
-
 #include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
-
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
 #include "cli/kube/local_api.h"
 #include "lib/base/json.h"
+#include "lib/base/text.h"
 
 namespace millrace::cli {
 namespace {
@@ -21,56 +21,29 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr Duration kStopTime = 120s;
-constexpr std::array kStatusOptions{
-    kDirectoryOption,
-    Option{"output", "text|json", "The output format; default text."},
-};
 constexpr std::array kDownOptions{kDirectoryOption};
-constexpr Usage kStatusUsage{
-    .program = "millrace status",
-    .summary =
-        "Shows the status of a local cluster. Exits with status 0 if everything "
-        "is ready.",
-    .options = kStatusOptions,
-    .operands = "",
-    .examples = "  millrace status --dir build/run\n  millrace status --output json\n",
-};
 constexpr Usage kDownUsage{
     .program = "millrace down",
-    .summary = "Stops a local cluster. Its data is kept.",
+    .summary = "Stops the cluster of `millrace up` or `millrace dev`. Its data is kept.",
     .options = kDownOptions,
     .operands = "",
     .examples = "  millrace down --dir build/run\n",
 };
 
-void print_resources(const std::vector<ResourceState>& resources) {
+std::string resource_table(const std::vector<ResourceState>& resources) {
     std::size_t width = 8;
     for (const ResourceState& resource : resources) {
         width = std::max(width, resource.title().size());
     }
-    fmt::print("{:<{}}  {:<5}  {}\n", "RESOURCE", width, "READY", "STATUS");
+    std::string table = fmt::format("{:<{}}  {:<5}  {}\n", "RESOURCE", width, "READY", "STATUS");
     for (const ResourceState& resource : resources) {
         const std::string text = resource.ready && !resource.address.empty()
                                      ? resource.address + resource.remark()
                                      : resource.message;
-        fmt::print("{:<{}}  {:<5}  {}\n", resource.title(), width,
-                   resource.serves() ? "True" : "False", text);
+        table += fmt::format("{:<{}}  {:<5}  {}\n", resource.title(), width,
+                             resource.serves() ? "True" : "False", text);
     }
-}
-
-void print_json(const std::string& directory, int pid, const std::string& url,
-                const std::vector<ResourceState>& resources) {
-    nlohmann::ordered_json list = nlohmann::ordered_json::array();
-    for (const ResourceState& resource : resources) {
-        list.push_back({{"kind", resource.kind},
-                        {"name", resource.name},
-                        {"ready", resource.serves()},
-                        {"message", resource.message},
-                        {"address", resource.address}});
-    }
-    const nlohmann::ordered_json status{
-        {"directory", directory}, {"operator", pid}, {"apiServer", url}, {"resources", list}};
-    fmt::print("{}\n", status.dump(2));
+    return table;
 }
 
 // Why nothing answers in the directory.
@@ -105,11 +78,43 @@ Result<std::string> chosen_directory(const Options& options, const std::string& 
                                 "a directory, or leave the option out to use {}",
                                 fallback));
     }
-    return fs::absolute(directory).lexically_normal().string();
+    // Without a slash at the end, because servers are found by the paths in their command lines.
+    return (fs::absolute(directory) / "").lexically_normal().parent_path().string();
 }
 
 Result<std::string> local_directory(const Options& options) {
     return chosen_directory(options, from_environment("MILLRACE_HOME", "millrace-data"));
+}
+
+Result<std::string> running_directory(const Options& options) {
+    const std::string of_up = TRY(local_directory(options));
+    const std::string of_dev =
+        TRY(chosen_directory(options, from_environment("MILLRACE_HOME", kDevDirectory)));
+    return dev_address(of_dev) && operator_pid(of_up) == 0 && orphans(of_up).empty() ? of_dev
+                                                                                     : of_up;
+}
+
+std::optional<std::string> dev_address(const std::string& directory) {
+    const auto lines = words_of(read_text_file(directory + kDevFile).value_or(""), "\n");
+    return lines.size() == 2 && !orphans(directory).empty() ? std::optional(lines[1])
+                                                            : std::nullopt;
+}
+
+std::uintmax_t size_of_file(const std::string& path) {
+    std::error_code error;
+    const std::uintmax_t size = std::filesystem::file_size(path, error);
+    return error ? 0 : size;
+}
+
+std::string tail_after(const std::string& path, std::uintmax_t position, std::uintmax_t bytes_max) {
+    const std::uintmax_t size = size_of_file(path);
+    const std::uintmax_t from = std::max(position, size - std::min(size, bytes_max));
+    std::ifstream file(path);
+    file.seekg(static_cast<std::streamoff>(from));
+    std::string text(bytes_max, '\0');
+    file.read(text.data(), static_cast<std::streamsize>(text.size()));
+    text.resize(static_cast<std::size_t>(file.gcount()));
+    return from == position ? text : text.substr(text.find('\n') + 1);
 }
 
 std::string quoted_for_shell(std::string_view word) {
@@ -174,44 +179,36 @@ std::string example_file(const std::string& bin_directory, std::string_view name
     return "";
 }
 
-Result<int> local_status(const Invocation& invocation) {
-    const auto options = read_options(kStatusUsage, invocation);
-    if (!options) {
-        return options.error();
-    }
-    const std::string output = options->text_or("output", "text");
-    if (output != "text" && output != "json") {
-        return usage_error(invocation,
-                           fmt::format("--output is '{}', allowed are text and json", output));
-    }
-    const Result<std::string> chosen = local_directory(*options);
-    if (!chosen) {
-        return usage_error(invocation, chosen.error().message);
-    }
-    const std::string& directory = *chosen;
+Result<LocalStatus> read_local_status(const std::string& directory,
+                                      nlohmann::ordered_json& document) {
     const int pid = operator_pid(directory);
     const std::string url = pid == 0 ? "" : api_server_url(directory);
+    document["directory"] = directory;
+    document["operator"] = pid;
+    document["apiServer"] = url;
+    document["resources"] = nlohmann::ordered_json::array();
     if (url.empty()) {
-        if (output == "json") {
-            print_json(directory, pid, url, {});
-        } else if (pid == 0) {
-            fmt::print("{}\n", why_down(directory));
-        } else {
-            fmt::print("The operator of {} (process {}) is starting.\n", directory, pid);
-        }
-        return exit_failed;
+        return LocalStatus{pid == 0 ? why_down(directory) + "\n"
+                                    : fmt::format("The operator of {} (process {}) is starting.\n",
+                                                  directory, pid)};
     }
     EventRunner runner;
-    LocalApi api(runner, url);
-    const auto resources = TRY(api.resources());
-    if (output == "json") {
-        print_json(directory, pid, url, resources);
-    } else {
-        fmt::print("Directory {}, operator {}, API server {}\n\n", directory, pid, url);
-        print_resources(resources);
+    const auto resources = TRY(LocalApi(runner, url).resources());
+    LocalStatus status{
+        fmt::format("Directory {}, operator {}, API server {}\n\n{}", directory, pid, url,
+                    resource_table(resources)),
+        !resources.empty() && std::ranges::all_of(resources, &ResourceState::serves)};
+    for (const ResourceState& resource : resources) {
+        document["resources"].push_back({{"kind", resource.kind},
+                                         {"name", resource.name},
+                                         {"ready", resource.serves()},
+                                         {"message", resource.message},
+                                         {"address", resource.address}});
+        if (resource.kind == "KafkaCluster" && resource.demands.empty() && !resource.is_stopped) {
+            status.bootstrap = resource.address;
+        }
     }
-    const bool ready = !resources.empty() && std::ranges::all_of(resources, &ResourceState::serves);
-    return ready ? exit_ok : exit_failed;
+    return status;
 }
 
 Result<int> local_down(const Invocation& invocation) {
@@ -219,12 +216,13 @@ Result<int> local_down(const Invocation& invocation) {
     if (!options) {
         return options.error();
     }
-    const Result<std::string> chosen = local_directory(*options);
+    const Result<std::string> chosen = running_directory(*options);
     if (!chosen) {
         return usage_error(invocation, chosen.error().message);
     }
     const std::string& directory = *chosen;
-    const int pid = operator_pid(directory);
+    const int dev_pid = dev_address(directory) ? read_pid(directory + kDevFile) : 0;
+    const int pid = runs_program(dev_pid, "millrace") ? dev_pid : operator_pid(directory);
     const std::vector<int> to_end = pid == 0 ? orphans(directory) : std::vector{pid};
     print_flushed("{}\n", to_end.empty() ? why_down(directory) : "Stopping");
     if (to_end.empty()) {

@@ -1,6 +1,9 @@
 // What `up`, `status` and `down` share: the directory of a local cluster and the operator that works in it.
 #pragma once
 
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,6 +19,29 @@ inline constexpr Option kDirectoryOption{
 Result<std::string> chosen_directory(const Options& options, const std::string& fallback);
 // The same with the default of kDirectoryOption.
 Result<std::string> local_directory(const Options& options);
+// The same, but by default that of `millrace dev` if only that one is in use.
+Result<std::string> running_directory(const Options& options);
+
+inline constexpr const char* kDevDirectory = "millrace-dev";
+// While `millrace dev` runs, this file has a line with its process ID and one with its broker.
+inline constexpr const char* kDevFile = "/dev.pid";
+// The address of the broker, if the servers that run in the directory are those of `millrace dev`.
+std::optional<std::string> dev_address(const std::string& directory);
+
+// What the operator of `millrace up` says of its resources.
+struct LocalStatus {
+    std::string text;
+    bool is_ready = false;
+    std::string bootstrap{};  // of a cluster that needs neither TLS nor a login
+};
+// Adds the same facts to `document`. Errors: those of LocalApi::resources.
+Result<LocalStatus> read_local_status(const std::string& directory,
+                                      nlohmann::ordered_json& document);
+
+// The last whole lines of a file that lie after the position and fit into `bytes_max`.
+std::string tail_after(const std::string& path, std::uintmax_t position, std::uintmax_t bytes_max);
+// 0 if the file is missing.
+std::uintmax_t size_of_file(const std::string& path);
 
 // The text as one word of a POSIX shell, in single quotes.
 std::string quoted_for_shell(std::string_view word);

@@ -140,6 +140,7 @@ class LocalCluster {
         std::error_code error;
         fs::create_directories(x_plan.directory, error);
         fs::remove(x_plan.directory + "/api-server.url", error);
+        fs::remove(x_plan.directory + kDevFile, error);
         // The log tells of this run; the one before it is kept.
         fs::rename(log_path(), log_path() + ".1", error);
         runtime::ProcessOptions options;
@@ -288,12 +289,21 @@ class LocalCluster {
         return "";
     }
 
+    std::optional<std::string> why_not_started(std::string_view command) const {
+        if (x_kafka.address.empty()) {
+            return "not started, because there is no KafkaCluster";
+        }
+        return x_kafka.demands.empty()
+                   ? std::nullopt
+                   : std::optional(fmt::format(
+                         "not started; give `millrace {}` the listener's settings with --command-config",
+                         command));
+    }
+
     // Returns its address, or why it is not there.
     std::string start_console(const std::string& registry) {
-        if (x_kafka.address.empty() || !x_kafka.demands.empty()) {
-            return x_kafka.address.empty()
-                       ? "not started, because there is no KafkaCluster"
-                       : "not started; give `millrace console` the listener's settings with --command-config";
+        if (auto why = why_not_started("console")) {
+            return *why;
         }
         const bool sees_ensemble = x_coordinator.demands.empty() &&
                                    x_coordinator.name == x_kafka.ensemble &&
@@ -308,12 +318,8 @@ class LocalCluster {
         if (!x_kafka.registry.empty()) {
             return x_kafka.registry;
         }
-        if (x_kafka.address.empty() || !x_kafka.demands.empty()) {
-            return x_kafka.address.empty()
-                       ? "not started, because there is no KafkaCluster"
-                       : "not started; give `millrace registry` the listener's settings with --command-config";
-        }
-        return x_registry.start(x_runner, x_plan.registry_port, x_kafka.address);
+        const auto why = why_not_started("registry");
+        return why ? *why : x_registry.start(x_runner, x_plan.registry_port, x_kafka.address);
     }
 
     void print_addresses(const std::string& console, const std::string& registry) const {
@@ -331,17 +337,14 @@ class LocalCluster {
                 continue;
             }
             const std::string user = port_user(port);
-            fmt::print("  localhost:{} does not: it is in use by {}\n", port,
-                       user.empty() ? "another program" : user);
+            fmt::print("  localhost:{} does not lead to this cluster, because it is in use by {}\n",
+                       port, user.empty() ? "another program" : user);
         }
         fmt::print("\nNext, in another terminal:\n");
         if (x_kafka.demands.empty()) {
             fmt::print("  kcat -b {} -L\n", first);
             fmt::print("  {}/kafka-topics.sh --bootstrap-server {} --describe\n", bin, first);
-            fmt::print(
-                "  {}/kafka-console-consumer.sh --bootstrap-server {} --topic demo "
-                "--from-beginning\n",
-                bin, first);
+            fmt::print("  {}/millrace consume demo -b {}\n", bin, first);
         }
         if (x_coordinator.demands.empty()) {
             fmt::print("  {}/zkCli.sh -server {} ls /brokers/ids\n", bin, x_coordinator.address);
@@ -450,6 +453,13 @@ int local_up(const Invocation& invocation) {
                        fmt::format("a cluster runs in {} already (operator process {}); see "
                                    "'millrace status' and 'millrace down'",
                                    plan->directory, pid));
+    }
+    if (dev_address(plan->directory)) {
+        return failure(
+            invocation,
+            fmt::format(
+                "the servers of 'millrace dev' run in {0}; name another directory, or stop them with: millrace down --dir {0}",
+                shown_path(plan->directory)));
     }
     return LocalCluster(invocation, *plan).run();
 }

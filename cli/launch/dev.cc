@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -15,7 +16,6 @@
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
-#include "cli/frame/port_user.h"
 #include "cli/frame/server_process.h"
 #include "cli/kube/local_mode.h"
 #include "cli/registry/local_registry.h"
@@ -100,7 +100,7 @@ Result<runtime::Endpoint> first_listener(std::string_view listeners) {
 
 Result<Plan> plan_for(const Options& options) {
     Plan plan;
-    plan.directory = TRY(chosen_directory(options, "millrace-dev"));
+    plan.directory = TRY(chosen_directory(options, kDevDirectory));
     const std::string listen = options.text_or("listen", "localhost");
     plan.host = runtime::canonical_address(listen).value_or(listen);
     const auto port = [&](std::string_view name, std::int64_t otherwise) -> Result<std::uint16_t> {
@@ -276,14 +276,11 @@ class DevServers {
         for (const auto& [at, option] : {std::pair{x_plan.broker, "--port"},
                                          std::pair{x_plan.coordinator, "--zookeeper-port"}}) {
             const auto probe = x_runner.network().listen(at, {}, [](auto) {});
-            if (!probe && probe.error().code == Errc::address_in_use) {
-                const std::string user = port_user(at.port);
-                return fail(Errc::address_in_use,
-                            fmt::format("port {} is in use by {}; stop it, or choose another port "
-                                        "with {}",
-                                        at.port, user.empty() ? "another program" : user, option));
+            if (!probe) {
+                return fail(probe.error().code == Errc::address_in_use
+                                ? port_in_use(at.port, option)
+                                : probe.error());
             }
-            TRY(Status(probe ? Status{} : std::unexpected(probe.error())));
         }
         return {};
     }
@@ -344,12 +341,12 @@ class DevServers {
             "Ready after {} ms. Data, settings and logs are in {}\n\n"
             "  Kafka      {}\n  ZooKeeper  {}\n  Registry   {}\n  Console    {}\n\n"
             "Try in another terminal:\n"
-            "  {}/kafka-console-producer.sh --bootstrap-server {} --topic test\n"
-            "  {}/kafka-console-consumer.sh --bootstrap-server {} --topic test "
-            "--from-beginning\n\n"
+            "  echo hello | {}/millrace produce test -b {}\n"
+            "  {}/millrace consume test -b {}\n"
+            "  {}/millrace status -b {}\n\n"
             "Ctrl-C ends both servers.\n",
             to_millis(taken), x_plan.directory, broker, coordinator, registry, console, bin, broker,
-            bin, broker);
+            bin, broker, bin, broker);
     }
 
     void stop(Server& server) {
@@ -426,7 +423,13 @@ Result<int> dev(const Invocation& invocation) {
                         plan->directory, fmt::join(others, ", "), fmt::join(others, " ")));
     }
     TRY(prepare_directory(*plan, options->has("fresh")));
-    return DevServers(invocation, *plan).run();
+    const auto files = runtime::make_posix_file_system();
+    const std::string mark =
+        fmt::format("{}\n{}\n", ::getpid(), seen_from_here(plan->broker).to_string());
+    TRY(files->replace_file(plan->directory + kDevFile, as_bytes(mark)));
+    const int code = DevServers(invocation, *plan).run();
+    (void)files->remove(plan->directory + kDevFile);
+    return code;
 }
 
 }  // namespace millrace::cli

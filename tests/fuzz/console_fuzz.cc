@@ -45,6 +45,7 @@ void check_znode(std::string_view data) {
     const auto shown = screen_znode("/app", std::string(data) + " password=hunter2");
     CHECK(!shown.has_value());
     (void)screen_znode("/app", data);
+    CHECK(screen_lines(std::string(data) + "\npassword=hunter2").ends_with("[hidden]\n"));
 }
 
 void check_records(fuzz::Input& input, Call& call) {

@@ -121,6 +121,49 @@ TEST_CASE_METHOD(Cluster, "A topic below min.insync.replicas is a critical probl
     REQUIRE_FALSE(problems().contains("refuses"));
 }
 
+TEST_CASE_METHOD(Cluster, "The times of commits and records show a stall at the first look") {
+    constexpr std::int64_t kNow = 1'000'000;
+    LogPast& past = state.find("t", 0)->past;
+    past = {10, 10, kNow - 20'000};
+    const auto look = [this](Duration later, std::int64_t committed, std::int64_t commit_time) {
+        now = now + later;
+        log("t", 0, 10, 10);
+        commit({{"t", {.committed = committed, .commit_time_ms = commit_time}}});
+        state.record({kNow + to_millis(now.since_start)});
+        return lag_of(state, group()).worst.hindrance;
+    };
+    SECTION("Without members, only recent records that follow the commit count") {
+        REQUIRE(look(0s, 0, kNow - 30'000) == Hindrance::no_members);
+        REQUIRE(look(0s, 0, kNow - 15'000) == Hindrance::idle);
+        past.newest_ms = 2;
+        REQUIRE(look(0s, 0, 1) == Hindrance::idle);
+    }
+    SECTION("With members") {
+        group().members = {{.assignment = {{"t", {0}}}}};
+        REQUIRE(look(0s, 0, kNow - 90'000) == Hindrance::no_progress);
+        REQUIRE(look(0s, 0, kNow - 50'000) == Hindrance::none);
+        REQUIRE_FALSE(is_undecided(state));
+        const bool knows_time = GENERATE(true, false);
+        REQUIRE(look(0s, 0, knows_time ? kNow : kUnknown) == Hindrance::none);
+        REQUIRE(is_undecided(state));
+        const std::int64_t next = GENERATE(0, 1);
+        REQUIRE(look(kWatchTime, next, knows_time ? kNow + 5000 : kUnknown) ==
+                (next == 0 ? Hindrance::no_progress : Hindrance::none));
+    }
+    REQUIRE_FALSE(is_undecided(state));
+}
+
+TEST_CASE_METHOD(Cluster, "What has not been read is a gap, although it is no problem") {
+    REQUIRE(problems().empty());
+    REQUIRE(gaps_of(state).size() == 2);
+    log("u", 0, 0, 0);
+    sample(1s, 0, 0, 0);
+    REQUIRE(gaps_of(state).empty());
+    state.links.take(Trouble{Trouble::denied, "No."}, now);
+    state.backup.take(Trouble{Trouble::denied, "No."}, now);
+    REQUIRE(gaps_of(state).size() == 2);
+}
+
 TEST_CASE_METHOD(Cluster, "A disk is reported before it is full") {
     const auto [logs, usable, health] =
         GENERATE(table<std::int64_t, std::int64_t, std::string>({{0, 120, "ok"},
