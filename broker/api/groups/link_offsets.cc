@@ -18,6 +18,8 @@ using kafka::ErrorCode;
 
 // Unchanged offsets are committed again this often, so that they do not expire here.
 constexpr Duration kRecommitMax = 600s;
+// A failover goes on without a queue whose state cannot be read, and lowers it later.
+constexpr Duration kQueueStateWait = 2s;
 
 // One request. The callbacks that it waits for keep it alive.
 class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
@@ -120,11 +122,15 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     }
 
     // Two brokers' clocks decide only within the epoch that the coordinator had at the cut-over.
+    // A queue has no commits, so it is lowered only if the link has put it beyond the limit.
     bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
+        if (!work.commits.contains(own.at)) {
+            return own.linked <= limit.offset;
+        }
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
         const auto index = static_cast<std::size_t>(home.partition.value());
         const replica::Partition* partition = x_services.replicas.find(home);
-        const std::int64_t at = value_or(work.commits, own.at, {}).log_offset;
+        const std::int64_t at = work.commits.at(own.at).log_offset;
         const auto epoch = partition == nullptr ? -1 : partition->log().epochs().epoch_at(at);
         return epoch >= 0 && index < limit.group_epochs.size() && epoch != limit.group_epochs[index]
                    ? epoch > limit.group_epochs[index]
@@ -221,23 +227,40 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
             for (const std::int32_t index : partitions) {
                 const kafka::TopicPartition at{name == nullptr ? "" : *name,
                                                kafka::PartitionId(index)};
-                if (name == nullptr ||
-                    (work->asked == nullptr && !value_or(x_limits, at, {}).is_cut)) {
+                if (name == nullptr || (work->asked == nullptr && !x_limits.contains(at))) {
                     continue;
                 }
                 work->positions[at].own = {.at = at, .linked = queue->topics().linked(id, index)};
-                x_services.share.client().submit(
-                    {share_state::Operation::summarize, {work->group_id, id, index}},
-                    [work, at, done = open.add()](const share_state::Outcome& outcome) {
-                        work->note(outcome.error);
-                        work->positions[at].own.offset = outcome.state.start_offset;
-                        work->positions[at].has_finished =
-                            outcome.state.delivery_complete_count > 0;
-                        done();
-                    });
+                read_state(work, at,
+                           {share_state::Operation::summarize, {work->group_id, id, index}},
+                           open.add());
             }
         }
         std::move(open).wait([self = shared_from_this(), work] { self->write_queue(work); });
+    }
+
+    // At a cut-over, finished records count only beyond the limit, which a summary does not tell.
+    void read_state(const std::shared_ptr<Work>& work, const kafka::TopicPartition& at,
+                    const share_state::Request& request, const std::function<void()>& done) {
+        using share_state::Operation;
+        const bool is_cut_over = work->asked == nullptr && !x_limits.at(at).is_cut;
+        const auto then = [=, this, self = shared_from_this()](const share_state::Outcome& got) {
+            Position& position = work->positions[at];
+            work->note(got.error);
+            position.own.offset = got.state.start_offset;
+            position.has_finished = got.state.delivery_complete_count > 0;
+            if (request.operation == Operation::read) {
+                position.has_finished &=
+                    !got.state.batches.empty() &&
+                    got.state.batches.back().last_offset >= x_limits.at(at).offset;
+            } else if (is_cut_over && position.has_finished) {
+                return read_state(work, at, {Operation::read, request.key, got.state}, done);
+            }
+            done();
+        };
+        const Instant until = x_services.loop.now() + kQueueStateWait;
+        x_services.share.client().submit_while(
+            [=, this] { return !is_cut_over || x_services.loop.now() < until; }, request, then);
     }
 
     void write_queue(const std::shared_ptr<Work>& work) {

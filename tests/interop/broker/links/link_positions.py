@@ -84,13 +84,14 @@ def start_of(site):
                      "start_offset")
 
 
-def work(link, site, count, leaves=True):
-    """A member of the queue q finishes so many records. Returns the offset of the first."""
+def work(link, site, count, leaves=True, unfinished=0):
+    """A member of the queue q gets so many records, and finishes all but the first `unfinished`. Returns the offset of the first."""
     worker = Worker(site.router, ledger_of(site), "q", "t")
     site.router.until("the worker joins", worker.heartbeat)
     first = min(link.wait(lambda: values_of(site.router.until("it fetches", lambda: worker.in_session(
         "ShareFetch", PLACE, 0, max_wait_ms=5000, min_bytes=1, max_records=count, batch_size=count)), "first_offset"), "it gets records"))
-    worker.in_session("ShareAcknowledge", PLACE, -1, [dict(first_offset=first, last_offset=first + count - 1, acknowledge_types=[ACCEPT])])
+    worker.in_session("ShareAcknowledge", PLACE, -1,
+                      [dict(first_offset=first + unfinished, last_offset=first + count - 1, acknowledge_types=[ACCEPT])])
     if leaves:
         worker.leave()
         site.router.close()  # Kafka keeps the queue in memory until then
@@ -216,6 +217,49 @@ def cut_lowers_all(sites):
     checks.equal("a reset at the other site comes back", east.committed("reset"), {PLACE: 3})
 
 
+def shortened_mirror(sites, finishes_here=False, state_on=2):
+    """Broker 1 has only ten of twenty records, and leads at the failover. Broker 0 is down then."""
+    east, west, link = sites.begin(west=sites.site("west", 3, ["min.insync.replicas=1"]))
+    for name, brokers, count in ("t", [0, 1], 1), ("__consumer_offsets", [2], 2), ("__share_group_state", [state_on], 1):
+        west.router.call(CONTROLLER, "CreateTopics", 5, timeout_ms=30_000, topics=[dict(
+            name=name, num_partitions=-1, replication_factor=-1,
+            assignments=[dict(partition_index=index, broker_ids=brokers) for index in range(count)])])
+    ahead, behind, _ = west.brokers
+    west.offset(PLACE)
+    set_start(east, 9)
+    follow(link, "--reverse")
+    link.wait(lambda: west.is_in_sync() and len(west.batches(PLACE, ("broker", 1))) == 10, "both replicas have the records")
+    set_start(west, 9)
+    behind.stop()
+    fill(east, 10)
+    link.await_copy(PLACE)
+    if finishes_here:
+        work(link, west, 11, unfinished=1)
+    else:
+        set_start(east, 20)
+        link.wait(lambda: start_of(west) == [20], "the queue is copied")
+    east.kill()
+    ahead.stop()
+    behind.start()
+    west.router.call(CONTROLLER, "ElectLeaders", 2, election_type=1, topic_partitions=[dict(topic="t", partitions=[0])])
+    link.run("failover", "--timeout", "60")
+    if state_on == 0:
+        ahead.start()
+        link.wait(lambda: start_of(west) == [10], "the queue is lowered when its state is back")
+    fill(west, 15)
+    if finishes_here:
+        work(link, west, 1)
+    checks.equal("the queue gets the first new record", (west.values(PLACE)[10], work(link, west, 1)), ("west 0", 10))
+
+
+def finished_beyond_the_end(sites):
+    shortened_mirror(sites, finishes_here=True)
+
+
+def queue_state_down(sites):
+    shortened_mirror(sites, state_on=0)
+
+
 def source_goes_back(sites):
     """The link takes some seconds to stop for a leader epoch that went back, and reads the source's positions meanwhile."""
     east, west, link = sites.begin(sites.site("east", 2))
@@ -339,7 +383,8 @@ def main(binaries, *names):
         return SKIPPED
     usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways,
              source_goes_back, broker_down, too_few_replicas, large_copy_back,
-             settings_go_back, settings_after_a_failover, groups_that_cannot_follow]
+             settings_go_back, settings_after_a_failover, groups_that_cannot_follow,
+             shortened_mirror, finished_beyond_the_end, queue_state_down]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
