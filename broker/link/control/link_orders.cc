@@ -24,6 +24,7 @@ struct OrderPlan {
     std::vector<std::string> deleted_topics = {};
     bool deletes_link = false;
     std::vector<std::string> concerned = {};
+    std::vector<std::string> losses = {};
 
     void write(const MirrorTopic& topic, NextRecord next) {
         if (next) {
@@ -123,6 +124,24 @@ Result<bool> is_copied_anew(const LinkContext& link, const MirrorTopic& topic) {
     return true;
 }
 
+// More partitions may have stopped since the status was read, so the answer counts for each.
+void count_losses(const MirrorTopic& topic, const TopicFacts& facts,
+                  const mirror::MirrorRecord& next, OrderPlan& plan) {
+    for (const PartitionFacts& one : facts.partitions) {
+        if (!next.rewinds.contains(one.index)) {
+            continue;
+        }
+        const auto [cause, first, end] = one.stop(*topic.record);
+        const std::string offsets = fmt::format("{} offsets from offset {}", end - first, first);
+        plan.losses.push_back(
+            fmt::format("{}-{} {}", topic.name, one.index,
+                        cause == StopCause::diverged ? "sets aside " + offsets
+                        : cause == StopCause::range_lost
+                            ? "skips " + offsets + ", and drops the older ones"
+                            : fmt::format("sets aside what follows the leader epoch {}", first)));
+    }
+}
+
 Result<OrderPlan> plan_resumption(const LinkContext& link, const std::vector<MirrorTopic>& topics,
                                   bool is_whole, LinkRemedy remedy) {
     if (remedy < LinkRemedy::none || remedy > LinkRemedy::copy_anew ||
@@ -143,6 +162,8 @@ Result<OrderPlan> plan_resumption(const LinkContext& link, const std::vector<Mir
             plan.deleted_topics.push_back(topic.name);
         } else if (!next) {
             continue;
+        } else if (remedy != LinkRemedy::none) {
+            count_losses(topic, link.facts_of(topic), *next, plan);
         }
         plan.concerned.push_back(topic.name);
         plan.write(topic, next);
@@ -328,7 +349,8 @@ OrderJob carry_out(const LinkRunner& runner, const kafka::AlterLinkRequest& requ
         }));
         controls.services.events.emit(event);
     }
-    co_return kafka::AlterLinkResponse{.topics = plan.concerned};
+    co_return kafka::AlterLinkResponse{.topics = plan.concerned,
+                                       .note = summary_of(plan.losses, "; ", SIZE_MAX)};
 }
 
 }  // namespace millrace::broker::link

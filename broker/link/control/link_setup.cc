@@ -38,6 +38,38 @@ std::vector<std::string> mirrors_of(const Controls& controls, const std::string&
     return to_vector<std::string>(names);
 }
 
+std::string describe_samples(const std::vector<Attachment>& topics) {
+    std::vector<std::string> parts;
+    for (const Attachment& topic : topics) {
+        for (const auto& [index, found] : topic.partitions) {
+            if (found.sampled_from < found.common_end) {
+                parts.push_back(
+                    fmt::format("{}-{} from offset {}", topic.name, index, found.sampled_from));
+            }
+        }
+    }
+    return parts.empty()
+               ? ""
+               : fmt::format(
+                     "Only samples were compared of {}. If neither log began as a copy of the "
+                     "other, delete the topic here to have it copied again. ",
+                     summary_of(parts));
+}
+
+std::string describe_unattached(const LinkContext& link) {
+    std::vector<std::string> names;
+    for (const MirrorTopic& topic : link.topics()) {
+        if (topic.record->phase < mirror::Phase::stopping && link.at_source(topic) == nullptr) {
+            names.push_back(topic.name);
+        }
+    }
+    return names.empty() ? ""
+                         : fmt::format(
+                               "The source does not have the originals of these mirrors, so they "
+                               "stop: {}; millrace link status names the remedies. ",
+                               summary_of(names));
+}
+
 }  // namespace
 
 struct LinkSetup::Trial {
@@ -65,6 +97,10 @@ struct LinkSetup::Trial {
     bool changes_source() const {
         return present && present->source_id() != link.metadata->cluster_id;
     }
+    bool changes_pattern() const {
+        const std::string key(kafka::link_setting::kTopics);
+        return !present || value_or(present->settings, key, "") != plain.at(key);
+    }
     // An update is not refused for a topic that was in the way before it.
     bool concerns(const std::string& topic) const {
         const bool was_asked = old_settings && old_settings->takes_topic(topic) && !takes_all &&
@@ -86,11 +122,15 @@ bool LinkSetup::Trial::recalls(const std::string& topic) const {
         const auto stop = facts.first_stop(*record);
         // A refusal also counts the mirrors that may stop before the command is repeated.
         const bool may_stop = takes_all && !sets_aside() && !facts.is_done();
+        // An earlier try of this update may have stored the new source, and failed to attach.
+        const bool is_left = old_settings && takes_all && !changes_pattern() &&
+                             link.at_source({topic, record}) == nullptr;
         // A comparison cannot tell whether tombstones are lost.
         return record->fetches() &&
                (!stop || stop->second.cause != mirror::StopCause::tombstones_lost) &&
-               (is(kafka::LinkAction::attach) ? stop || may_stop
-                                              : stops_keeping || (changes_source() && attaches()));
+               (is(kafka::LinkAction::attach)
+                    ? stop || may_stop
+                    : stops_keeping || is_left || (changes_source() && attaches()));
     }
     return is(kafka::LinkAction::attach) ||
            (old_settings && !old_settings->takes_topic(topic) &&
@@ -176,6 +216,7 @@ OrderJob LinkSetup::run(const kafka::AlterLinkRequest& request, const events::As
                                                  topics.size(), trial->link.record.source_id()),
                                      "", by});
     CO_TRY(attached);
+    trial->note.insert(0, describe_unattached(trial->link));
     if (!trial->failures.empty()) {
         co_return refuse_link(fmt::format("{}; all else is done, so repeat the command later. {}",
                                           summary_of(trial->failures), trial->note));
@@ -300,6 +341,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
                                          ", so repeat the command later, or leave that topic out"));
     }
     trial.note += tails.empty() ? "" : fmt::format("It sets aside {}. ", tails);
+    trial.note += describe_samples(choice.existing);
     return {};
 }
 
@@ -323,11 +365,9 @@ Status LinkSetup::judge_source(Trial& trial, const SourceLinks& source_links) co
     }
     std::vector<std::string>& upstream = trial.link.record.upstream = {source_id};
     const std::string key(kafka::link_setting::kTopics);
-    const bool is_new_pattern =
-        !trial.present || value_or(trial.present->settings, key, "") != trial.plain.at(key);
     for (const LinkStatus& link : source_links) {
         if (leads_back(link, services.cluster_id) && trial.choice.existing.empty() &&
-            is_new_pattern &&
+            trial.changes_pattern() &&
             setting_of(link, kafka::link_setting::kTopics) == trial.plain.at(key)) {
             return refuse_link(
                 fmt::format("the links would form a circle: the source's link {:.64} "

@@ -15,12 +15,29 @@ namespace {
 constexpr std::size_t kComparedAtOnce = 64;     // partitions
 constexpr std::int64_t kSamplesPerOrder = 128;  // batches, beside one of each partition
 constexpr std::int32_t kBatchWaitMs = 5000;     // a batch may have to come from a bucket
+constexpr std::int64_t kLargeReadBytes = 1 << 20;
+constexpr std::int64_t kLargeReadsPerOrder = 32;  // on each side
+constexpr std::int64_t kBatchesPerTurn = 256;     // of the loop
+
+using BatchHeaders = std::vector<log::BatchHeader>;
+
+BatchHeaders headers_in(BytesView records) {
+    BatchHeaders headers;
+    while (const FoundBatch header = log::parse_batch_header(records)) {
+        headers.push_back(*header);
+        records = records.subspan(std::min<std::size_t>(header->size, records.size()));
+    }
+    return headers;
+}
 
 // The leader of a partition, at the source or in this cluster.
 struct ComparedLeader {
     const LinkContext& link;
     kafka::TopicPartition id;
     bool is_source = false;
+    std::int64_t bytes_left = 0;  // for reading ahead
+    BatchHeaders last_read = {};
+    std::int64_t look_ups = 0;
 
     template <class T>
     Job<T> ask(admin::Call<admin::Each<kafka::TopicPartition, T>> call) const {
@@ -39,31 +56,47 @@ struct ComparedLeader {
             [&](const auto& done) { std::move(call).send(*leader, done); }));
     }
 
-    Job<FoundBatch> batch_at(std::int64_t offset, std::int32_t wait_ms = kBatchWaitMs) const {
-        kafka::FetchRequest request{.max_wait_ms = wait_ms, .min_bytes = 1, .max_bytes = 1};
+    Job<BatchHeaders> fetch(std::int64_t offset, std::int32_t wait_ms) {
+        const auto bytes =
+            static_cast<std::int32_t>(std::clamp<std::int64_t>(bytes_left, 1, kLargeReadBytes));
+        bytes_left -= bytes;
+        kafka::FetchRequest request{.max_wait_ms = wait_ms, .min_bytes = 1, .max_bytes = bytes};
         request.replica_id = is_source ? -1 : replica::kAnyReplicaReader;
         admin::partitions_for(request.topics, id)
             .push_back({.partition = id.partition.value(),
                         .fetch_offset = offset,
-                        .partition_max_bytes = 1});
-        const auto read = [offset](kafka::FetchResponse& response) {
-            return admin::each_partition<FoundBatch>(response.topics, [offset](const auto& answer) {
-                const FoundBatch first = log::parse_batch_header(answer.records.bytes);
-                return first && first->last_offset() >= offset ? first : std::nullopt;
+                        .partition_max_bytes = bytes});
+        const auto read = [](kafka::FetchResponse& response) {
+            return admin::each_partition<BatchHeaders>(response.topics, [](const auto& answer) {
+                return headers_in(answer.records.bytes);
             });
         };
-        return ask(admin::make_each<FoundBatch>(kafka::LeaderOf{id}, request, std::vector{id}, read)
-                       .versions({10, 12})
-                       .repeating(admin::Repeat::items));
+        return ask(
+            admin::make_each<BatchHeaders>(kafka::LeaderOf{id}, request, std::vector{id}, read)
+                .versions({10, 12})
+                .repeating(admin::Repeat::items));
+    }
+
+    Job<FoundBatch> batch_at(std::int64_t offset) {
+        if (last_read.empty() || offset < last_read.front().base_offset ||
+            offset > last_read.back().last_offset()) {
+            last_read = CO_TRY(co_await fetch(offset, kBatchWaitMs));
+        } else if (++look_ups % kBatchesPerTurn == 0) {
+            CO_TRY(co_await jobs::next_turn(link.controls.runtime.loop));
+        }
+        const auto found =
+            std::ranges::lower_bound(last_read, offset, {}, &log::BatchHeader::last_offset);
+        co_return found == last_read.end() ? FoundBatch() : *found;
     }
 
     // The result refers to this object.
-    Job<ComparedLog> open() const {
+    Job<ComparedLog> open() {
         const auto start =
             CO_TRY(co_await ask(admin::list_offset(id, {.timestamp = admin::kEarliestTimestamp})));
         const auto end = CO_TRY(co_await ask(admin::list_offset(id, {})));
         co_return ComparedLog{start.offset, end.offset,
-                              [this](std::int64_t at) { return batch_at(at); }};
+                              [this](std::int64_t at) { return batch_at(at); },
+                              [this] { return bytes_left >= 0; }};
     }
 };
 
@@ -75,10 +108,13 @@ bool is_past_retention(const api::Services& services, const std::string& topic, 
            services.loop.wall_now().millis - time > config.retention_ms;
 }
 
+// `among` partitions share what one order may read.
 Job<Comparison> compare_partition(const LinkContext& link, const Attachment& topic,
-                                  std::int32_t index, std::int64_t samples) {
-    const ComparedLeader here{link, {topic.name, kafka::PartitionId(index)}};
-    const ComparedLeader there{link, here.id, true};
+                                  std::int32_t index, std::int64_t among) {
+    const std::int64_t samples = 1 + kSamplesPerOrder / among;
+    const std::int64_t bytes = kLargeReadsPerOrder * kLargeReadBytes / among;
+    ComparedLeader here{link, {topic.name, kafka::PartitionId(index)}, false, bytes};
+    ComparedLeader there{link, here.id, true, bytes};
     const ComparedLog own = CO_TRY(co_await here.open());
     const ComparedLog source = CO_TRY(with_context("the source", co_await there.open()));
     Comparison found =
@@ -95,9 +131,9 @@ Job<Comparison> compare_partition(const LinkContext& link, const Attachment& top
 
 // A topic that fails holds no other up.
 Job<> note_comparison(const LinkContext& link, Attachment& topic, std::int32_t index,
-                      std::int64_t samples) {
+                      std::int64_t among) {
     if (topic.failure.empty()) {
-        const Result<Comparison> found = co_await compare_partition(link, topic, index, samples);
+        const Result<Comparison> found = co_await compare_partition(link, topic, index, among);
         topic.partitions[index] = found.value_or(Comparison());
         if (!found) {
             topic.failure =
@@ -126,9 +162,9 @@ mirror::MirrorRecord fresh_record(const LinkContext& link,
 }
 
 Job<> try_reading(const LinkContext& link, const std::string& topic) {
-    const ComparedLeader there{link, {topic, kafka::PartitionId(0)}, true};
+    ComparedLeader there{link, {topic, kafka::PartitionId(0)}, true};
     const ComparedLog source = CO_TRY(co_await there.open());
-    CO_TRY(co_await there.batch_at(source.end, 0));
+    CO_TRY(co_await there.fetch(source.end, 0));
     co_return {};
 }
 
@@ -140,8 +176,7 @@ Job<> compare_topics(const LinkContext& link, std::vector<Attachment>& topics) {
         }
     }
     co_return co_await jobs::in_parallel(places.size(), kComparedAtOnce, [&](std::size_t i) {
-        return note_comparison(link, *places[i].first, places[i].second,
-                               1 + kSamplesPerOrder / std::ssize(places));
+        return note_comparison(link, *places[i].first, places[i].second, std::ssize(places));
     });
 }
 

@@ -19,6 +19,7 @@ struct LogSearch {
     struct Verdict {
         FoundBatch batch = std::nullopt;
         bool is_common = false;
+        std::int64_t next = 0;  // where the batch behind it, or behind those passed, is found
     };
     // The first batch from `at` on that can be compared, among the next `count`.
     jobs::Job<Verdict> judge(std::int64_t at, int count);
@@ -29,7 +30,7 @@ jobs::Job<LogSearch::Verdict> LogSearch::judge(std::int64_t at, int count) {
     for (; count > 0 && at < own.end; --count) {
         const FoundBatch ours = CO_TRY(co_await own.batch_at(at));
         if (!ours || ours->next_offset() > source.end) {
-            break;
+            co_return Verdict{.next = ours ? ours->next_offset() : at + 1};
         }
         FoundBatch theirs;
         if (ours->last_offset() >= source.start) {
@@ -45,11 +46,11 @@ jobs::Job<LogSearch::Verdict> LogSearch::judge(std::int64_t at, int count) {
             co_return Verdict{ours, false};
         }
         if (overlaps ? was_copied || theirs->crc == ours->crc : was_copied && trusts_removed) {
-            co_return Verdict{ours, true};
+            co_return Verdict{ours, true, ours->next_offset()};
         }
         at = std::max(ours->next_offset(), theirs ? theirs->base_offset : source.start);
     }
-    co_return Verdict();
+    co_return Verdict{.next = at};
 }
 
 // Most tails are short, so the search begins at the end and takes growing steps.
@@ -81,15 +82,19 @@ jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
                      cut_over && cut_over->offset <= source.end ? cut_over : std::nullopt};
     std::int64_t at = std::max(own.start, source.start);
     const std::int64_t end = std::min(own.end, source.end);
-    for (; samples > 0 && at < end && !search.cut_over; --samples) {
+    Comparison found{.common_end = own.start, .own_end = own.end};
+    while (samples > 0 && at < end && !search.cut_over) {
         const LogSearch::Verdict next = CO_TRY(co_await search.judge(at, 1));
         if (next.batch && !next.is_common) {
             search.source.end = next.batch->base_offset;
             break;
         }
-        at = std::max(at + (end - at) / samples, next.batch ? next.batch->next_offset() : at + 1);
+        const bool takes_all = own.reads_ahead() && source.reads_ahead();
+        at = std::max(next.next, takes_all ? at + 1 : at + (end - at) / samples--);
+        if (at > next.next) {
+            found.sampled_from = std::min(found.sampled_from, next.next);
+        }
     }
-    Comparison found{.common_end = own.start, .own_end = own.end};
     CO_TRY(co_await search.raise_common_end(found));
     if (search.cut_over && found.common_end < search.cut_over->offset) {
         search.trusts_removed = true;

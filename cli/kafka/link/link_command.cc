@@ -102,9 +102,13 @@ class LinkCommand {
         for (const auto& [name, value] : settings) {
             request.settings.push_back({name, value});
         }
-        return x_runner.await<Result<kafka::LinkChange>>([&](const auto& then) {
+        auto change = x_runner.await<Result<kafka::LinkChange>>([&](const auto& then) {
             kafka::alter_link(x_session.cluster(), std::move(request), then);
         });
+        if (change && !change->note.empty()) {
+            warn_of("{}", change->note);
+        }
+        return change;
     }
 
     // With a name, the result has that link as its first element.
@@ -201,9 +205,6 @@ class LinkCommand {
     // It waits for the topics, so that a command that follows at once does not miss them.
     Status show_topics(const kafka::LinkChange& change) {
         const std::vector<std::string>& topics = change.topics;
-        if (!change.note.empty()) {
-            warn_of("{}", change.note);
-        }
         if (topics.empty()) {
             warn_of("no topic of the source matches the pattern yet");
             return {};

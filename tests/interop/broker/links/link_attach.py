@@ -4,11 +4,13 @@
 Usage: link_attach.py BIN kafka|millrace [PART...]. Each kind of source has parts of its own.
 """
 import re
+import shutil
 import subprocess
 import sys
 import urllib.request
 
-from harness.clients.aged_router import CONTROLLER
+from harness.clients.aged_router import CONTROLLER, encode_batch
+from harness.faults.kafka_proxy import KafkaProxy
 from harness.kafka_tls import add_listeners
 from harness.sasl_cluster import client_file, jaas, mechanism_line
 from harness.servers.rig import run_parts
@@ -105,6 +107,71 @@ def unrelated_topics(rig):
     rig.checks.check("another cluster needs --reverse", "--reverse" in update(link, ".*", status=1), link.printed)
     update(link, ".*", "--reverse", "--set-aside-tail")
     link.await_copy(PLACE)
+
+
+def disturbed_update(rig):
+    """The topic's record changes during the comparison, so the client repeats an update that has stored its source already."""
+    link = copying(rig)
+    link.source.delete("t")
+    link.await_stop(PLACE)
+    link.source = rig.new_site().start()
+    link.source.write(link.source.create("t"), "elsewhere")
+    proxy = rig.stack.enter_context(KafkaProxy(link.source.brokers[0].port))
+    proxy.edits["Fetch"] = lambda _: proxy.edits.clear() or link.run("resume")
+    link.run("update", "--source", proxy.address, "--topics", ".*", "--reverse", "--set-aside-tail")
+    link.await_copy(PLACE)
+    link.source.delete("t")
+    link.source.create("t")
+    rig.checks.check("an update names what it leaves unattached", "so they stop: t;" in update(link, ".*", "--reverse"), link.printed)
+
+
+def write_at(site, timestamp, value, producer=(-1, -1, -1)):
+    site.router.call(("leader", PLACE), "Produce", 9, acks=-1, timeout_ms=30_000, topics=[
+        dict(name="t", partitions=[dict(index=0, records=encode_batch([("key", value)], 0, timestamp, producer))])])
+
+
+def one_other_batch(rig):
+    link = rig.new_link(source=rig.new_site().start())
+    for site in link.source, link.target:
+        site.create("t", settings={"retention.ms": "-1"})
+        for offset in range(400):
+            write_at(site, 1, site.addresses if offset == 301 else "same" * 1000)
+    rig.checks.check("no batch is passed over", "t-0 (99 from offset 301)" in link.create("t", "--reverse", status=1), link.printed)
+
+
+def restored_coordinators(rig):
+    link = copying(rig, settings={"retention.ms": "-1"})
+    site, data = link.target, link.target.coordinator.folder / "data"
+    for sequence in 0, 1:
+        write_at(link.source, 1, "theirs", (7, 0, sequence))
+    link.run("promote")
+    link.run("delete")
+    site.kill()
+    shutil.copytree(data, rig.folder / "earlier")
+    site.start().producer()
+    site.kill()
+    shutil.rmtree(data)
+    shutil.copytree(rig.folder / "earlier", data)
+    site.start()
+    for sequence in 0, 1, 0, 1:
+        write_at(site, 2, "ours", (7, 0, sequence))
+    rig.checks.check("the restore has left the epochs of the cut-over", site.leader_epoch(PLACE) >= 1_010_000)
+    rig.checks.equal("a producer with a copied id writes each batch once", site.values(PLACE)[2:], ["theirs", "theirs", "ours", "ours"])
+
+
+def late_stop(rig):
+    link = rig.new_link(source=rig.new_site().start())
+    link.source.create("t", 2)
+    for place in PLACE, "t-1":
+        link.source.write(place, "copied")
+    link.create("t")
+    link.run("status", "--wait")
+    for place, count in (PLACE, 2), ("t-1", 3):
+        link.target.kill()
+        link.source.trim(place, link.source.write(place, *["lost"] * count) + count)
+        link.target.start()
+        link.await_stop(place)
+    rig.checks.check("a remedy counts for each partition", "t-1 skips 3 offsets" in link.follow(PLACE, "--skip-lost"), link.printed)
 
 
 def unnoticed_divergence(rig):
@@ -207,7 +274,7 @@ def inherited_compaction(rig):
     link.run("status", "--wait")
     link.source = earlier
     update(link, "t")
-    link.follow(PLACE, "--set-aside-tail")
+    rig.checks.check("the remedy counts", re.search(r"t-0 sets aside \w+", link.follow(PLACE, "--set-aside-tail")), link.printed)
     link.await_copy(PLACE)
     rig.checks.equal("a value that only the tail had replaced is back", link.target.values(PLACE), ["old", "stays"])
 
@@ -445,7 +512,8 @@ def second_attempt(rig):
 
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
-         restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence]
+         restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
+         disturbed_update, one_other_batch, restored_coordinators, late_stop]
 
 
 def main(binaries, kind, *chosen):

@@ -23,7 +23,8 @@ struct TwoLogs {
                 [this, &letters](std::int64_t offset) {
                     ++reads;
                     return batch_in(letters, offset);
-                }};
+                },
+                [this] { return reads < cheap_reads; }};
     }
     // The common end and the size of the tail.
     std::string compare(const std::string& own, const std::string& source,
@@ -32,6 +33,7 @@ struct TwoLogs {
         jobs::Jobs running;
         running.start(compare_logs(log_of(own), log_of(source), cut_over, samples),
                       [&](const Result<Comparison>& found) {
+                          sampled_from = found.value_or(Comparison()).sampled_from;
                           text = found ? std::to_string(found->common_end) + " " +
                                              std::to_string(found->tail)
                                        : found.error().message;
@@ -41,6 +43,8 @@ struct TwoLogs {
 
     int samples = 0;
     int reads = 0;
+    int cheap_reads = 0;
+    std::int64_t sampled_from = 0;
 };
 
 TEST_CASE_METHOD(TwoLogs, "Two logs part behind their last equal batch") {
@@ -77,6 +81,16 @@ TEST_CASE_METHOD(TwoLogs, "An equal batch does not hide a sample that differs") 
     const std::string same(500, 'a');
     REQUIRE(compare(same + std::string(200, 'x') + same, same + std::string(200, 'y') + same) ==
             "500 700");
+}
+
+TEST_CASE_METHOD(TwoLogs, "Every batch is compared while that is cheap, and the rest is named") {
+    samples = 1;
+    cheap_reads = 100;
+    REQUIRE(compare("ab..efxhij", "a.c.efghij") == "6 4");
+    REQUIRE(sampled_from == INT64_MAX);
+    cheap_reads = reads + 6;
+    REQUIRE(compare("abcdefghij", "abcdefghij") == "10 0");
+    REQUIRE(sampled_from == 3);
 }
 
 TEST_CASE_METHOD(TwoLogs, "An unrelated log does not hide the source's first records") {
