@@ -70,13 +70,26 @@ def help_section(name: str, text: str) -> str:
     return "\n".join([f"### {name}", "", "```text", *lines, "```"])
 
 
+def command_help(millrace: pathlib.Path, name: str) -> str:
+    """A command with verbs has a help for each. The options that all of them take are shown once."""
+    text = output_of(millrace, name, "--help")
+    if not text.startswith("Actions:"):
+        return text
+    actions = text.partition("\n\n")[0]
+    verbs = [re.findall(r"(?m)^(?:Usage: |  -).*\n(?: {8}.*\n)*", output_of(millrace, name, verb, "--help"))
+             for verb in re.findall(r"(?m)^  ([\w-]+)", actions)]
+    shared = [row for row in verbs[0] if all(row in rows for rows in verbs)]
+    own = ["".join(row for row in rows if row not in shared) for rows in verbs]
+    return "\n".join([actions, "", *own, "Options of all actions:", "".join(shared)])
+
+
 def commands(binaries: pathlib.Path, root: pathlib.Path) -> dict[str, str]:
     millrace = binaries / "millrace"
-    listed = re.findall(r"(?m)^  ([\w-]+)(?:, (\w+))? +(.*)", output_of(millrace, "--help"))
+    listed = re.findall(r"(?m)^  ([\w-]+)(?:, (\w+))? +(.*)", output_of(millrace, "help", "all"))
     overview = [(f"[`{name}`](#{name.lower()})", alias and code(alias), prose(description)) for name, alias, description in listed]
     missing = re.findall(r'MissingTool\{\s*"(.*?)"', "".join(sources(root, "cli").values()))
     return {"overview": table(("Command", "Short name", "Purpose"), overview),
             "servers": "\n\n".join(help_section(name, output_of(binaries / name, "--help")) for name in SERVERS),
-            "commands": "\n\n".join(help_section(name, output_of(millrace, name, "--help"))
+            "commands": "\n\n".join(help_section(name, command_help(millrace, name))
                                     for name, _, _ in listed if name != WITHOUT_HELP),
             "missing": "\n".join(f"- `{name}.sh`" for name in sorted(missing))}

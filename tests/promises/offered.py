@@ -47,10 +47,14 @@ def of_programs(binaries):
     for program in sorted(binaries.iterdir()):
         if program.suffix != ".debug":
             yield f"tool {program.name}"
-    overview = output_of(binaries / "millrace", "--help").partition("Commands:\n")[2]
+    overview = (output_of(binaries / "millrace", "help", "all") + output_of(binaries / "millrace", "--help")).partition("Commands:\n")[2]
+    overview = overview.partition("\n\n")[0]  # Releases before 0.7.0 have this list in --help.
     for name, alias in re.findall(r"^  ([\w-]+)(?:, (\w+)(?= {2}))?", overview, re.MULTILINE):
         yield from (f"command {word}" for word in (name, alias) if word)
-        yield from (f"option {name} {option}" for option in options_in(output_of(binaries / "millrace", name, "--help")))
+        text = output_of(binaries / "millrace", name, "--help")
+        yield from (f"option {name} {option}" for option in options_in(text))
+        for verb in re.findall(r"(?m)^  ([\w-]+)", text.partition("\n\n")[0]) if text.startswith("Actions:") else ():
+            yield from (f"option {name} {verb} {option}" for option in options_in(output_of(binaries / "millrace", name, verb, "--help")))
     for server in ("millrace-coordinator", "millrace-broker", "millrace-operator"):
         yield from (f"option {server} {option}" for option in options_in(output_of(binaries / server, "--help")))
     for server in ("millrace-coordinator", "millrace-broker"):

@@ -69,7 +69,7 @@ class Checker:
         self.binaries = binaries
         self.targets = set(re.findall(r"(?m)^([\w-]+):", (root / "Makefile").read_text()))
         self.help = functools.cache(self.read_help)
-        listed = re.findall(r"(?m)^  ([\w-]+)(?:, (\w+))?  ", self.help("millrace"))
+        listed = re.findall(r"(?m)^  ([\w-]+)(?:, (\w+))?  ", self.help("millrace", "help", "all"))
         self.subcommands = {name for names in listed for name in names if name}
 
     def read_help(self, program, *subcommand):
@@ -117,8 +117,9 @@ class Checker:
         elif name != "millrace" or not arguments:
             yield from self.option_faults([name], arguments)
         elif arguments[0] in self.subcommands:
-            yield from self.option_faults([name, arguments[0]], arguments[1:])
-        elif arguments[0] not in ("--help", "--version") and not arguments[0].isupper():
+            count = 2 if self.help(name, arguments[0]).startswith("Actions:") else 1
+            yield from self.option_faults([name, *arguments[:count]], arguments[count:])
+        elif arguments[0] not in ("help", "--help", "--version") and not arguments[0].isupper():
             yield f"millrace --help has no command {arguments[0]}"
 
     def page_faults(self, text):

@@ -41,10 +41,11 @@ def kafka_4_jars():
 
 
 @contextlib.contextmanager
-def kraft_broker(jars, settings=()):
+def kraft_broker(jars, settings=(), port=None):
     """Yields a running cluster of one broker. It is killed and its files are removed at the end."""
     with tempfile.TemporaryDirectory(prefix="kraft-") as folder:
         broker = KraftBroker(jars, Broker(["java"], pathlib.Path(folder), None, 0, settings))
+        broker.port = port or broker.port
         try:
             broker.join([free_port()])
             yield broker.start()

@@ -115,4 +115,5 @@ class Newcomer(unittest.TestCase):
 
 if __name__ == "__main__":
     bare_machine.own_network()
+    os.environ["XDG_CONFIG_HOME"] = os.devnull  # without the profiles of whoever runs the test
     unittest.main(argv=[sys.argv[0], *sys.argv[2:]])

@@ -19,7 +19,7 @@ def main(page, binaries, wanted):
     bare_machine.own_network()
     path = f"{pathlib.Path(binaries).resolve()}:{os.environ['PATH']}"
     with tempfile.TemporaryDirectory(prefix="page-walk-") as folder:
-        with PageShell(page, folder, SECONDS, PATH=path) as shell:
+        with PageShell(page, folder, SECONDS, PATH=path, XDG_CONFIG_HOME=folder) as shell:
             error = None
             try:
                 for _ in shell:

@@ -30,6 +30,7 @@ def run_one_broker(blocks, source, binaries):
     """The first block stays in its terminal; the second is typed in another one, in the folder where the first has gone."""
     bare_machine.own_network()
     with tempfile.TemporaryDirectory(prefix="readme-start-") as folder:
+        os.environ["XDG_CONFIG_HOME"] = folder  # without the profiles of whoever runs the test
         subprocess.run([source / "scripts/dist.sh", binaries, folder], check=True)
         terminal = subprocess.Popen(["bash", "-ec", blocks[0]], cwd=folder, stdout=subprocess.PIPE, text=True, start_new_session=True)
         try:
@@ -37,7 +38,7 @@ def run_one_broker(blocks, source, binaries):
             print(shown)
             place = next(path for path in pathlib.Path(folder).iterdir() if path.is_dir())
             read = subprocess.run(["bash", "-ec", blocks[1]], cwd=place, stdout=subprocess.PIPE, text=True, timeout=SECONDS, check=True)
-            assert read.stdout == "hello\n", read.stdout
+            assert "\nhello\nHealthy" in read.stdout, read.stdout
         finally:
             os.killpg(terminal.pid, signal.SIGINT)
             print(terminal.communicate(timeout=SECONDS)[0])
