@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """After a crash with a journal, earlier releases and Apache Kafka refuse the log directory, say why, and change nothing in it.
-After `millrace recover` each of them serves every record, also if the segment ends with the zeros of a direct write.
+After `millrace recover` each of them serves every record, also if the segment ends with zeros, as those of followers of 0.6.0 may.
 
 Usage: journal_marks.py BIN_DIRECTORY [OLD_BROKER...]. Without OLD_BROKER the brokers of formats 1 and 2 are built from the git history,
 below the build directory. Exits with status 77 (skipped) without that history or without Java.

@@ -3,12 +3,11 @@
 Every acknowledged record must be there afterwards, once and in order. With millrace.flush.before.ack=false the same check must find a
 loss, or it would prove nothing.
 
-Usage: broker_power.py BIN RDKAFKA_LOAD [LOSSES] [SEED]. The losses are spread over JOURNAL_LAYOUTS and LAYOUTS, and
-DIRECT_LAYOUT gets as many again. Exits with status 77 (skipped) where no file can be mounted.
+Usage: broker_power.py BIN RDKAFKA_LOAD [LOSSES] [SEED]. The losses are spread over JOURNAL_LAYOUTS and LAYOUTS.
+Exits with status 77 (skipped) where no file can be mounted.
 """
 import contextlib
 import dataclasses
-import os
 import pathlib
 import platform
 import random
@@ -45,29 +44,25 @@ class Layout:
     partitions: int
     needs_syncfs: bool = False  # a broker syncs the whole file system when 64 or more of its logs wait
     has_journal: bool = False
-    is_direct: bool = False  # followers write past the page cache
 
     @property
     def is_wide(self):
         return self.partitions >= WIDE_PARTITIONS
 
     def __str__(self):
-        return (f"{self.partitions} partitions on {self.brokers} broker{'s' * (self.brokers > 1)}"
-                f"{' with a journal' * self.has_journal}{' with direct writes' * self.is_direct}")
+        return f"{self.partitions} partitions on {self.brokers} broker{'s' * (self.brokers > 1)}{' with a journal' * self.has_journal}"
 
 
 # A single broker has no replica that could hide what it has lost.
 LAYOUTS = [Layout(1, 100, needs_syncfs=True), Layout(1, 4), Layout(3, 240, needs_syncfs=True), Layout(3, 3)]
 # These get all the losses that were asked for, and the others a third as many.
 JOURNAL_LAYOUTS = [dataclasses.replace(layout, needs_syncfs=False, has_journal=True) for layout in LAYOUTS]
-DIRECT_LAYOUT = Layout(3, 3, is_direct=True)
 
 
 @contextlib.contextmanager
 def cluster_on_disks(binaries, images, layout, settings=()):
     journal = SMALL_JOURNAL if layout.has_journal else ["millrace.journal.enable=false"]
-    direct = ["millrace.follower.direct.write.bytes=1"] * layout.is_direct
-    settings = [f"log.segment.bytes={2000 if layout.is_wide else 30000}", *journal, *direct, *settings]
+    settings = [f"log.segment.bytes={2000 if layout.is_wide else 30000}", *journal, *settings]
     with (tempfile.TemporaryDirectory(prefix="broker-power-") as folder, contextlib.ExitStack() as disks,
           Cluster(binaries, folder, [*SETTINGS, *settings], count=layout.brokers) as cluster):
         for broker in cluster.brokers:
@@ -97,16 +92,6 @@ def is_in_syncfs(broker):
     return False
 
 
-def has_uncached_records(broker):
-    for segment in broker.data.glob(f"{TOPIC}-*/*.log"):
-        with segment.open("rb") as file:
-            try:
-                os.preadv(file.fileno(), [bytearray(1)], 0, os.RWF_NOWAIT)
-            except BlockingIOError:
-                return True
-    return False
-
-
 def lose_power(cluster, load, chance):
     """One loss of power under load, and sometimes another one during the recovery. Returns when all brokers are ready again."""
     load.wait_for(chance.randrange(1, RECORDS_BETWEEN_LOSSES), PROGRESS_SECONDS)
@@ -122,9 +107,6 @@ def survive(checks, cluster, load, layout, losses, chance):
         if layout.needs_syncfs:
             checks.check(f"{layout}: the load makes a broker call syncfs",
                          holds_within(lambda: any(map(is_in_syncfs, cluster.brokers)), PROGRESS_SECONDS, 0.001))
-        if layout.is_direct:
-            checks.check(f"{layout}: a follower's records are not in the page cache",
-                         holds_within(lambda: any(map(has_uncached_records, cluster.brokers)), PROGRESS_SECONDS, 0.01))
         for done in range(1, losses + 1):
             lose_power(cluster, load, chance)
             print(f"-- {layout}: loss {done} of {losses}, {load.acknowledged()} records acknowledged", flush=True)
@@ -159,7 +141,7 @@ def main(binaries, rdkafka_load, losses=100, seed=None):
                 find_loss(checks, cluster, load_on(cluster, rdkafka_load, layout), layout)
         shares = [(layout, len(range(number, int(losses) if layout.has_journal else int(losses) // 3, len(LAYOUTS))))
                   for number, layout in [*enumerate(JOURNAL_LAYOUTS), *enumerate(LAYOUTS)]]
-        for layout, share in [*shares, (DIRECT_LAYOUT, int(losses))]:
+        for layout, share in shares:
             with cluster_on_disks(binaries, images, layout) as cluster:
                 failures = checks.failures
                 try:
@@ -168,7 +150,7 @@ def main(binaries, rdkafka_load, losses=100, seed=None):
                     checks.check(f"{layout}: the producer and the brokers go on", False, error)
                 if checks.failures > failures:
                     print(cluster.report())
-    print(f"{losses} losses of power with a journal, {int(losses) // 3} without and {losses} with direct writes, "
+    print(f"{losses} losses of power with a journal and {int(losses) // 3} without, "
           f"{'nothing acknowledged was lost' if checks.failures == 0 else 'see above'}")
     return checks.exit_code()
 
