@@ -88,7 +88,7 @@ class Local(unittest.TestCase):
         for port, words in ((9092, ("kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list")),
                             (2181, ("zkCli.sh", "-server", "localhost:2181", "ls", "/"))):
             leads = f"localhost:{port} leads there too\n" in self.shown
-            self.assertTrue(leads or f"localhost:{port} does not: " in self.shown, self.shown)
+            self.assertTrue(leads or f"localhost:{port} does not lead to this cluster" in self.shown, self.shown)
             if leads:
                 self.assertIn("demo", run(*words).stdout)
         second = run("millrace", "up", "--dir", self.folder)
