@@ -141,7 +141,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         if (!is_reading) {
             x_reader.note_waiting();
         }
-        hold_requests(is_reading);  // a client has the reads of one fetch under way at a time
+        // A consumer has the reads of one fetch under way at a time. A follower's reports go on.
+        hold_requests(is_reading && !is_follower());
     }
 
     void try_again() {

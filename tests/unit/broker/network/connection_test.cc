@@ -157,6 +157,16 @@ TEST_CASE_METHOD(WiredClient, "a waiting fetch does not keep a half-closed conne
 
 TEST_CASE_METHOD(WiredClient, "a follower's reports are read while its fetch waits") {
     broker.lead("replicated", 1, {testing::kLoneBrokerId, 2});
+    const bool waits_for_disk = GENERATE(false, true);
+    if (waits_for_disk) {
+        const Bytes batch = compressed_batch();
+        log::PartitionLog& log = broker.replicas->find("replicated", 0)->log();
+        REQUIRE(log.append_as_leader({.records = batch}).ok());
+        for (int second = 0; second < 120; ++second) {  // until the record is no longer fresh
+            log.durability().flush_when_due();
+            pass(1s);
+        }
+    }
     kafka::FetchRequest request{.replica_id = 2, .max_wait_ms = 500, .min_bytes = 1};
     request.topics.emplace_back().topic = "replicated";
     request.topics.back().partitions.emplace_back();
