@@ -17,7 +17,7 @@ PAGES = ("README.md", "docs/performance.md", "docs/operations/production.md", "t
 MARKED_TABLE = re.compile(r"^(<!-- table: (\S+) -->\n)(?:\|.*\n)*", re.MULTILINE)
 OURS = "Millrace"
 WARM_PERCENT = 5
-QUIET_PERCENT = 5
+QUIET_LIMITS = {"stolen by the host, % of a core": 5, "longest stall of the host, ms": 100}
 Cells = list[list[str]]
 
 
@@ -160,8 +160,9 @@ class Run:
     def marks(self, row: str, java: str) -> str:
         """The footnotes of docs/performance.md."""
         compilers = self.median(Line("", row, "compilers, % of CPU"), java) or 0
-        stolen = max(self.median(Line("", row, "stolen by the host, % of a core"), system) or 0 for system in (OURS, java))
-        return ("†" if compilers >= WARM_PERCENT else "") + ("‡" if stolen >= QUIET_PERCENT else "")
+        is_busy = any((self.median(Line("", row, figure), system) or 0) >= limit
+                      for figure, limit in QUIET_LIMITS.items() for system in (OURS, java))
+        return ("†" if compilers >= WARM_PERCENT else "") + ("‡" if is_busy else "")
 
     def against_java(self, wanted: list[Line], with_marks: bool) -> Cells:
         """The quotient is that of the printed values, so that a reader can check it."""

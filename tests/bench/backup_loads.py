@@ -47,7 +47,7 @@ LOSS_SECONDS = "the longer of the two, s"
 HOLD_MILLIS = "hold with more partitions, p99 ms"
 CUT_TO_FEWER = "cut, to a tenth of the partitions"
 RESTORE_TO_FEWER = "restore, to a tenth of the partitions"
-RATE_TO_NONE = "rate with a backup, to none"
+RATE = "with a backup, MB/s"
 SERVING_SECONDS = "from the order to the first records, s"
 IDLE_WRITES = "writes and deletions"
 COPIES = "bytes of the bucket, to those of the log"
@@ -208,8 +208,8 @@ def full_rate(options):
         if age > KEPT_UP_SECONDS:
             raise RuntimeError(f"the backup did not keep up with {rate:.0f} MB/s: its last cut became {age:.1f} s old")
         none = (before + after) / 2
-        yield {"without a backup, MB/s": none, "its second run, to its first": after / before, "with a backup, MB/s": rate,
-               "highest age of the last cut, s": age, RATE_TO_NONE: rate / none, STOLEN: max(first, second, third)}
+        yield {"without a backup, MB/s": none, "its second run, to its first": after / before, RATE: rate,
+               "highest age of the last cut, s": age, "rate with a backup, to none": rate / none, STOLEN: max(first, second, third)}
 
 
 def tiered_topics(options):

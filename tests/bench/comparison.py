@@ -8,26 +8,38 @@ import resource
 import time
 from collections.abc import Callable
 
+import command_loads
 import everyday_loads
 import goals
 import group_loads
+import latency_loads
 import loads
 from floor import FloorBed
-from harness.faults.slow_disk import NoSlowDisk, slow_disk
+from harness.faults.slow_disk import NoDisk, plain_disk, slow_disk
 from machine import disk_bound, file_system_of
+from pairs import alternating_pairs
 from processes import warm_up
-from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS, UNSYNCED, Layout, Testbed
+from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS, UNSYNCED, WITH_THREADS, Layout, Testbed
 
 SLOW_DISK_MEBIBYTES = 6144
+LARGE_DISK_MEBIBYTES = 20_480
+HEADLINE_WARM_UP_SECONDS = 900
 FIXED_RATES = (1000, 10_000, 50_000, 100_000, 150_000, 200_000)
 TUNING = ("num.replica.fetchers=2", "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1",
           "replica.socket.receive.buffer.bytes=-1")
+# A steady load keeps a journal, so a broker must not remove it while the other systems have their turns.
+KEEP_JOURNAL = "millrace.journal.idle.ms=86400000"
 REPLICATED_OFFSETS = ("offsets.topic.replication.factor=3",)  # Kafka's default, which the harness lowers
 NEW, THREE = Layout(3), Layout(3, settings=REPLICATED_OFFSETS)
 ENCRYPTED = Layout(3, settings=(*REPLICATED_OFFSETS, "ssl.cipher.suites=TLS_AES_128_GCM_SHA256"), tls=True)  # Java would choose AES-256
-TUNED, ONE, SLOW = Layout(3, settings=TUNING, heap="3g"), Layout(1, settings=("log.cleaner.backoff.ms=200",)), Layout(1, slow_disk=True)
+TUNED, ONE = Layout(3, settings=TUNING, heap="3g"), Layout(1, settings=("log.cleaner.backoff.ms=200",))
+SLOW = Layout(1, slow_disk={"requests_per_second": 3000})
+LIMITED = Layout(3, slow_disk={"requests_per_second": 3 * 3000, "bytes_per_second": 125 << 20})
+TWO_PROCESSORS = Layout(3, processors=2)  # so a broker has no network threads unless they are set
+SLOW_TOPICS = Layout(3, slow_topics=True)
 WITH_FEATURES = Layout(3, settings=group_loads.SETTINGS)
-THREADED = Layout(1, settings=("num.network.threads=2",))
+THREADED = Layout(1, settings=WITH_THREADS.settings)
+MILLRACES = (OURS, BASELINE)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,57 +48,74 @@ class Row:
     layout: Layout
     load: Callable
     systems: tuple = (OURS, BASELINE, *KAFKAS)
-    warm_up_seconds: int = 40  # at most, for each Java system
+    variants: tuple = ()  # further systems, which --headline leaves out
+    warm_up_seconds: int = 40  # at most, for each system
     quiet_rounds: int = 1  # under a light load, the compilers can rest for one round and then go on
     is_cold: bool = False  # each measurement has new brokers, without a warm-up
     is_light: bool = False  # the load leaves a processor idle, so the systems warm up at the same time
+    disk_mebibytes: int = 6144
 
 
 def full_rate(messages, in_flight, seconds=5, **options):
     return functools.partial(loads.full_rate, messages=messages, in_flight=in_flight, seconds=seconds, **options)
 
 
-def everyday(title, layout, load, warm_up_seconds=20, is_light=False, **options):
-    return Row(title, layout, functools.partial(load, **options), warm_up_seconds=warm_up_seconds, is_light=is_light)
+def everyday(title, layout, load, warm_up_seconds=20, **options):
+    return Row(title, layout, load, warm_up_seconds=warm_up_seconds, **options)
 
 
 def from_the_start(title, systems, **options):
-    return Row(title, NEW, functools.partial(everyday_loads.from_the_start, **options), systems, is_cold=True)
+    return Row(title, NEW, functools.partial(everyday_loads.from_the_start, **options), systems, is_cold=True,
+               disk_mebibytes=LARGE_DISK_MEBIBYTES)
 
+
+# As Java's producer sends them by default: 15 messages fit into a batch, and each leader has one connection.
+default_batches = full_rate(15, 5, seconds=3, batches=4)
 
 # Neighbouring rows with the same layout share their brokers, so the JVMs stay warm. The rows with cold data leave their topics behind.
+# Light loads come first, because a virtual machine can stall after it has freed much memory.
 ROWS = [
-    from_the_start(goals.FROM_THE_START, (OURS,), seconds=32),
-    from_the_start("new brokers, five minutes", (OURS, BASELINE, *KAFKAS), seconds=300),
-    from_the_start("new brokers, beside a deletion", (OURS, BASELINE, *KAFKAS), seconds=60, deleted_bytes=2_000_000_000),
-    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=3), (OURS, BASELINE, FLOOR, UNSYNCED, *KAFKAS), 240),
+    Row(goals.LONE_RECORD, TWO_PROCESSORS, latency_loads.lone_record, (BASELINE, OURS, WITH_THREADS), is_light=True),
+    everyday(goals.STEADY_COMMITS, THREE, functools.partial(everyday_loads.offset_commits, rate=2000), is_light=True),
+    Row(goals.SLOW_SYNCS, SLOW_TOPICS, latency_loads.slow_syncs, MILLRACES, is_light=True),
+    Row(goals.SLOW_READS, SLOW_TOPICS, latency_loads.slow_reads, MILLRACES, is_light=True),
+    from_the_start(goals.FROM_THE_START, MILLRACES, seconds=32),
+    from_the_start("new brokers, five minutes", (*MILLRACES, *KAFKAS), seconds=300),
+    from_the_start("new brokers, beside a deletion", (*MILLRACES, *KAFKAS), seconds=60, deleted_bytes=2_000_000_000),
+    Row(goals.THREE_BROKERS, THREE, full_rate(128, 2, seconds=3), variants=(WITH_THREADS, FLOOR, UNSYNCED), warm_up_seconds=240),
+    Row(goals.DEFAULT_BATCHES, THREE, default_batches, variants=(WITH_THREADS,)),
+    everyday(goals.DEFAULT_JAVA, THREE, everyday_loads.default_java, variants=(WITH_THREADS,)),
+    everyday("three brokers, librdkafka's defaults", THREE, everyday_loads.default_librdkafka, variants=(WITH_THREADS,)),
     everyday(goals.SMALL_PRODUCERS, THREE, everyday_loads.small_producers),
     *(Row(f"three brokers, {codec}", THREE, full_rate(128, 2, codec=codec)) for codec in ("lz4", "zstd")),
-    Row("three brokers, batches of 16 KiB", THREE, full_rate(16, 5)),
-    *(Row(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate), warm_up_seconds=20)
-      for rate in FIXED_RATES),
+    *(everyday(f"three brokers, fixed rate of {rate}", THREE, functools.partial(loads.fixed_rate, rate=rate),
+               disk_mebibytes=LARGE_DISK_MEBIBYTES) for rate in FIXED_RATES),
     # These rows leave idle partitions behind, which would cost Kafka more than us in the rows above.
-    everyday(goals.END_TO_END, THREE, everyday_loads.end_to_end, 10, is_light=True),
-    everyday(goals.TAIL, THREE, everyday_loads.tail, is_light=True, groups=5),
+    everyday(goals.END_TO_END, THREE, everyday_loads.end_to_end, 10, is_light=True, variants=(WITH_THREADS,)),
+    everyday(goals.TAIL, THREE, functools.partial(everyday_loads.tail, groups=5), is_light=True),
     everyday(goals.OFFSET_COMMITS, THREE, everyday_loads.offset_commits),
     everyday(goals.TRANSACTIONS, THREE, everyday_loads.transactions),
-    Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240),
+    Row("three tuned brokers", TUNED, full_rate(128, 2, seconds=10), warm_up_seconds=240, disk_mebibytes=LARGE_DISK_MEBIBYTES),
     everyday(goals.TLS, ENCRYPTED, everyday_loads.tls_everywhere, 60),
-    Row(group_loads.CHANGING_GROUP, WITH_FEATURES, group_loads.changing_group, (OURS, KAFKA_4), 900, quiet_rounds=3),
-    Row(group_loads.QUEUE, WITH_FEATURES, group_loads.queue, (OURS, KAFKA_4), 900, quiet_rounds=3),
-    Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), (OURS, UNSYNCED, *KAFKAS), 90),
+    *(Row(title, WITH_FEATURES, load, (*MILLRACES, KAFKA_4), warm_up_seconds=900, quiet_rounds=3, disk_mebibytes=LARGE_DISK_MEBIBYTES)
+      for title, load in ((group_loads.CHANGING_GROUP, group_loads.changing_group), (group_loads.QUEUE, group_loads.queue))),
+    Row("one broker, 100 B", ONE, full_rate(1000, 2, size=100), variants=(UNSYNCED,), warm_up_seconds=90),
     everyday(goals.COMPACTION, ONE, everyday_loads.compaction, is_light=True),
     everyday(goals.FULL_FETCHES, ONE, everyday_loads.full_fetches, is_light=True),
-    *(everyday(title, ONE, everyday_loads.catch_up, 5, is_light=True, groups=groups, from_disk=from_disk)
-      for title, (groups, from_disk) in goals.CATCHING_UP.items()),
-    Row(goals.SMALL_BATCHES, THREADED, full_rate(1, 5, seconds=3), (OURS, BASELINE, UNSYNCED)),
-    Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), (OURS, UNSYNCED)),
-    Row("one broker with threads, batches of 128 KiB", THREADED, full_rate(128, 5), (OURS, UNSYNCED)),
-    Row(goals.BUSY_PARTITIONS, SLOW, functools.partial(loads.busy_partitions, partitions=500), (OURS, BASELINE)),
-    *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), (OURS,)) for count in (1, 10, 100)),
-    Row(goals.LARGE_BATCHES, SLOW, loads.large_batches, (OURS,)),
-    Row(goals.COLD_READERS, SLOW, loads.cold_readers, (OURS, BASELINE, *KAFKAS), 10, is_light=True),
-    Row(goals.SEARCH, SLOW, loads.search_by_time, (OURS, *KAFKAS), 0),
+    *(everyday(f"catching up from the {source}, {name}", ONE,
+               functools.partial(everyday_loads.catch_up, groups=groups, from_disk=source == "disk"), 5, is_light=True,
+               disk_mebibytes=8192)
+      for source in ("disk", "page cache") for name, groups in (("one group", 1), ("five groups", 5))),
+    Row("one broker with threads, batches of 1 KiB", THREADED, full_rate(1, 5, seconds=3), MILLRACES, (UNSYNCED,)),
+    Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), MILLRACES, (UNSYNCED,)),
+    Row("one broker with threads, batches of 128 KiB", THREADED, full_rate(128, 5), MILLRACES, (UNSYNCED,)),
+    Row(goals.COMMANDS, Layout(1), command_loads.short_commands, (OURS,)),
+    Row(goals.LIMITED_BANDWIDTH, LIMITED, default_batches, MILLRACES),
+    *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), MILLRACES)
+      for count in (500, 1, 10, 100)),
+    Row(goals.LARGE_BATCHES, SLOW, loads.large_batches, MILLRACES),
+    everyday(goals.COLD_READERS, SLOW, loads.cold_readers, 10, is_light=True),
+    everyday(goals.SEARCH, SLOW, loads.search_by_time, 0),
 ]
 
 
@@ -98,6 +127,7 @@ class Comparison:
         self.results = results
         self.succeeded = True
         self.disk = None
+        self.has_own_disk = False
         self.beds = {}  # by system: the Testbed and the ExitStack that ends it
         # A process that is tied to its parent ends with the thread that started it, so these threads stay.
         self.threads = concurrent.futures.ThreadPoolExecutor(len((OURS, BASELINE, *KAFKAS)))
@@ -106,37 +136,54 @@ class Comparison:
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 
     def systems_of(self, row, is_chosen):
-        """A row that runs only for its goal leaves out the systems that the goal does not need."""
-        if is_chosen(row.title):
-            systems = row.systems
-        elif self.options.headline and row.title in goals.ROWS:
-            needless = (UNSYNCED,) if row.title in goals.ROWS_WITH_BASELINE else (UNSYNCED, BASELINE)
-            systems = [system for system in row.systems if system not in needless]
+        if self.options.headline:
+            systems = row.systems if row.title in goals.HEADLINE or is_chosen(row.title) else ()
         else:
-            systems = ()
+            systems = (*row.systems, *row.variants) if is_chosen(row.title) else ()
         left_out = [*(KAFKAS if self.options.ours else ()), *(() if self.options.baseline else (BASELINE,))]
         return [system for system in systems if system not in left_out]
 
     def run(self, is_chosen):
         """Returns whether no row failed."""
         chosen = [(row, systems) for row in ROWS if (systems := self.systems_of(row, is_chosen))]
-        for layout, rows in itertools.groupby(chosen, lambda entry: entry[0].layout):
-            with contextlib.ExitStack() as stack:
-                try:
-                    disk = slow_disk(self.options.tools / "slow_disk", SLOW_DISK_MEBIBYTES, self.options.file_system)
-                    self.disk = stack.enter_context(disk) if layout.slow_disk else None
-                except NoSlowDisk as reason:
-                    print(f"\nThe rows on the slow disk are skipped: {reason}.", flush=True)
-                    continue
-                stack.callback(self.stop_all)
-                for row, systems in rows:
-                    self.measure(row, systems)
+        with self.main_disk([row for row, _ in chosen if not row.layout.slow_disk]) as main_disk:
+            for layout, rows in itertools.groupby(chosen, lambda entry: entry[0].layout):
+                self.run_layout(layout, rows, main_disk)
         return self.succeeded
+
+    @contextlib.contextmanager
+    def main_disk(self, rows):
+        """Yields None if the logs are to be in the temporary directory itself."""
+        with contextlib.ExitStack() as stack:
+            disk = None
+            if rows and not self.options.host_disk:
+                try:
+                    mebibytes = max(row.disk_mebibytes for row in rows)
+                    disk = stack.enter_context(plain_disk(mebibytes, self.options.file_system, is_sparse=self.options.quick))
+                except NoDisk as reason:
+                    print(f"The brokers get no file system of their own: {reason}.", flush=True)
+            self.has_own_disk = disk is not None
+            yield disk
+
+    def run_layout(self, layout, rows, main_disk):
+        with contextlib.ExitStack() as stack:
+            try:
+                self.disk = main_disk if not layout.slow_disk else stack.enter_context(
+                    slow_disk(self.options.tools / "slow_disk", SLOW_DISK_MEBIBYTES, self.options.file_system, **layout.slow_disk))
+            except NoDisk as reason:
+                print(f"\nThe rows on the slow disk are skipped: {reason}.", flush=True)
+                return
+            stack.callback(self.stop_all)
+            for row, systems in rows:
+                self.measure(row, systems)
 
     def bed(self, system, layout):
         if system not in self.beds:
+            if system not in KAFKAS:
+                layout = dataclasses.replace(layout, settings=(*layout.settings, KEEP_JOURNAL))
             with contextlib.ExitStack() as stack:
-                bed = FloorBed(stack, self.options) if system is FLOOR else Testbed(stack, self.options, system, layout, self.disk)
+                bed = (FloorBed(stack, self.options, self.disk) if system is FLOOR else
+                       Testbed(stack, self.options, system, layout, self.disk))
                 self.beds[system] = bed, stack.pop_all()
         return self.beds[system][0]
 
@@ -160,6 +207,21 @@ class Comparison:
             self.stop(system)
             yield figures
 
+    def warm_up(self, row, system, rounds):
+        """Millrace is warm when its journals have stopped growing, because they are filled with zeros first."""
+        began = time.monotonic()
+        seconds = self.options.warm_up or (HEADLINE_WARM_UP_SECONDS if self.options.headline else row.warm_up_seconds)
+        if system in KAFKAS:
+            warm_up(rounds, seconds, row.quiet_rounds)
+            print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
+            return
+        bed = self.bed(system, row.layout)
+        while True:
+            before = bed.journal_bytes()
+            next(rounds)
+            if bed.journal_bytes() <= before or time.monotonic() > began + seconds:
+                return
+
     def rounds(self, row, system):
         """Yields when the brokers run, again when they are warm, and then the figures of each pair. After a failure it ends, and so do the
         brokers."""
@@ -168,11 +230,8 @@ class Comparison:
             if not row.is_cold:
                 self.bed(system, row.layout)
             yield {}
-            if not self.options.quick and not row.is_cold:
-                began = time.monotonic()
-                warm_up(rounds, self.options.warm_up or row.warm_up_seconds, row.quiet_rounds)
-                if system in KAFKAS:
-                    print(f"({row.title}: {system.name} warmed up for {time.monotonic() - began:.0f} s)", flush=True)
+            if not row.is_cold and (self.options.warm_up or not self.options.quick):
+                self.warm_up(row, system, rounds)
             yield {}
             yield from rounds
         except Exception as error:  # whatever it is, the other systems and rows are still worth having
@@ -186,9 +245,9 @@ class Comparison:
         for of_system in rounds.values():
             next(of_system, None)
         list((self.threads.map if row.is_light else map)(lambda of_system: next(of_system, None), rounds.values()))
-        for _ in range(self.options.pairs):
-            pair = {system: next(of_system, {}) for system, of_system in rounds.items()}
-            self.add_disk_bound([figures for figures in pair.values() if loads.STORED in figures])
+        for pair in alternating_pairs(row.title, rounds, self.options):
+            if row.title == goals.THREE_BROKERS:
+                self.add_disk_bound([figures for figures in pair.values() if figures])
             for system, figures in pair.items():
                 self.results.add(row.title, system.name, figures)
         for of_system in rounds.values():
@@ -203,6 +262,6 @@ class Comparison:
 
     def add_disk_bound(self, pair):
         if pair:
-            bound = disk_bound(self.logs(), min(self.options.seconds or 2, 0.5 if self.options.quick else 2)) / 1e6
+            bound = disk_bound(self.logs(), 0.5 if self.options.quick else 1) / 1e6
             for figures in pair:
                 figures |= {"MB/s that the disk can write": bound, goals.SHARE_OF_DISK: figures[loads.STORED] / bound}

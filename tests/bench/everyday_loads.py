@@ -19,7 +19,7 @@ from harness.servers.kraft import KAFKA_4_VERSION
 from harness.waiting import eventually
 from kafka_load import (FETCH, MESSAGE_BYTES, SECONDS, Connection, array, ask, delete_topics, expect, frame, metadata, produce,
                         produce_frame, read_to_end, record_batch, string)
-from loads import COLD_AGE_SECONDS, PARTITIONS, RATE, replicas_on, warm_up_requests
+from loads import COLD_AGE_SECONDS, PARTITIONS, RATE, count_device_bytes, replicas_on, warm_up_requests
 from processes import PROGRAM_SECONDS, output_of, outputs_of
 from testbed import evict, jars_of
 
@@ -139,9 +139,32 @@ def tls_everywhere(bed):
         yield {CPU_PER_GB: cpu / (messages * MESSAGE_BYTES) * 1e9, RATE: rate, **side}
 
 
-def request_figures(bed, streams):
+def default_producer(bed, send):
+    """send(topic, messages) produces at the full rate, and returns the messages per second."""
+    messages = round(40_000 * bed.seconds(3))
+    while True:
+        with bed.scratch("default", 1, SPREAD) as topics:
+            device_bytes = count_device_bytes(bed, topics)
+            rate, cpu, side = cost_of(bed, send, topics[0], messages)
+            written = device_bytes(messages * MESSAGE_BYTES)
+        yield {RATE: rate, CPU_PER_GB: cpu / (messages * MESSAGE_BYTES) * 1e9, **written, **side}
+
+
+def default_librdkafka(bed):
+    """The settings restore those defaults of librdkafka that kafka_bench changes."""
+    return default_producer(bed, lambda topic, messages: float(output_of(
+        [bed.options.tools / "kafka_bench", "produce", bed.first.address, topic, str(messages), str(MESSAGE_BYTES), "acks=all",
+         "batch.num.messages=10000", "queue.buffering.max.messages=100000", "queue.buffering.max.kbytes=1048576"])[0]))
+
+
+def default_java(bed):
+    with java_client(bed, "DefaultProducer.java", MESSAGE_BYTES) as measure:
+        yield from default_producer(bed, lambda topic, messages: measure(topic, messages)[0])
+
+
+def request_figures(bed, streams, rate=0):
     """Each connection has one request in flight. The latencies leave out the first second, in which the connections are accepted."""
-    load, cpu, side = cost_of(bed, functools.partial(bed.send, streams, bed.seconds(3), 1, lead_in=1))
+    load, cpu, side = cost_of(bed, functools.partial(bed.send, streams, bed.seconds(3), 1, rate, lead_in=1))
     return {CPU_PER_REQUEST: cpu / load.requests * 1e6, "requests/s": load.requests / load.seconds, **load.latencies(), **side}
 
 
@@ -166,9 +189,9 @@ def small_producers(bed):
         yield figures
 
 
-def offset_commits(bed):
+def offset_commits(bed, rate=0):
     """Each group has a connection, and commits the offset of one partition."""
-    (topic,) = bed.create("committed", 1, SPREAD[:1])
+    (topic,) = bed.create(f"committed-{rate}", 1, SPREAD[:1])
 
     def stream_of(group):
         offsets = array([string(topic) + array([struct.pack(">iq", 0, 1) + string("")])])
@@ -180,7 +203,7 @@ def offset_commits(bed):
         streams = [eventually(functools.partial(stream_of, f"committing-{number}"), SECONDS, 0.01, what="a group commits",
                               error=RuntimeError) for number in range(GROUPS)]
     while True:
-        yield request_figures(bed, streams)
+        yield request_figures(bed, streams, rate)
 
 
 def transactions(bed):
@@ -194,28 +217,32 @@ def transactions(bed):
                "commit, p50 ms": commits[len(commits) // 2], "commit, p99 ms": commits[len(commits) * 99 // 100], **side}
 
 
-def end_to_end(bed):
-    with bed.scratch("latency", 1, SPREAD) as (topic,), contextlib.suppress(GeneratorExit):
-        yield from java_latencies(bed, topic)
-
-
-def java_latencies(bed, topic):
-    """Java's producer and consumer at a fixed rate. Their JVM stays for all pairs."""
-    records = round(LIGHT_RATE * bed.seconds(3))
+@contextlib.contextmanager
+def java_client(bed, source, *arguments):
+    """Yields a function that sends a line of words to the program, and returns the numbers of its answer. The JVM stays for all pairs,
+    and has only the quick compiler, so it is warm after one round."""
     command = [*TIED, "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", jars_of("kafka", KAFKA_4_VERSION) + "/*",
-               pathlib.Path(__file__).with_name("EndToEnd.java"), bed.first.address, topic, str(LIGHT_RATE), str(MESSAGE_BYTES)]
+               pathlib.Path(__file__).with_name(source), bed.first.address, *map(str, arguments)]
 
-    def measure():
-        print(records, file=client.stdin, flush=True)
+    def measure(*words):
+        print(*words, file=client.stdin, flush=True)
         if not (line := client.stdout.readline()):
             raise RuntimeError(f"Java's client has failed: {log.read_text()[-1000:]}")
-        return map(float, line.split())
+        return [float(word) for word in line.split()]
 
     log = bed.folder / "client.log"
     with (log.open("w") as errors,
           subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True) as client):
+        yield measure
+
+
+def end_to_end(bed):
+    """Java's producer and consumer at a fixed rate."""
+    records = round(LIGHT_RATE * bed.seconds(3))
+    with (bed.scratch("latency", 1, SPREAD) as (topic,), contextlib.suppress(GeneratorExit),
+          java_client(bed, "EndToEnd.java", topic, LIGHT_RATE, MESSAGE_BYTES) as measure):
         while True:
-            (p50, p99), cpu, side = cost_of(bed, measure)
+            (p50, p99), cpu, side = cost_of(bed, measure, records)
             yield {CPU_PER_RECORD: cpu / records * 1e6, "p50 ms": p50, "p99 ms": p99, **side}
 
 

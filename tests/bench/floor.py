@@ -10,13 +10,14 @@ from testbed import LoadTarget
 
 
 class FloorBed(LoadTarget):
-    """Has the methods of Testbed that loads.full_rate uses."""
+    """Has the methods of Testbed that the row at the full rate uses."""
 
     is_java = False
     has_state_loop = False
+    disk = None  # its bytes are not counted
 
-    def __init__(self, stack, options):
-        super().__init__(options, temporary_folder(stack), 3)
+    def __init__(self, stack, options, disk):
+        super().__init__(options, temporary_folder(stack, disk and disk.folder), 3)
         self.port = None
         self.process = None
         self.peak_rss_mib = 0
@@ -43,6 +44,9 @@ class FloorBed(LoadTarget):
 
     def write_back(self):
         sync_file_system(self.logs)
+
+    def journal_bytes(self):
+        return 0
 
     def take_peak_rss_mib(self):
         return self.peak_rss_mib

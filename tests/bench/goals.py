@@ -3,16 +3,19 @@ import dataclasses
 import operator
 
 import backup_loads
+import command_loads
 import everyday_loads
+import latency_loads
 import link_loads
 import loads
 import registry_loads
 import tier_loads
 from everyday_loads import CPU_PER_GB, CPU_PER_PARTITION, CPU_PER_RECORD, CPU_PER_REQUEST, CPU_PER_TRANSACTION
 from group_loads import CHANGE_CPU, CHANGING_GROUP, QUEUE, RECORD_CPU
+from host_probe import STALL, STALL_MILLIS
 from processes import COMPILERS, QUIET_PERCENT, STOLEN, WARM_PERCENT
 from results import median, show
-from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS
+from testbed import BASELINE, FLOOR, KAFKA_4, KAFKAS, OURS, WITH_THREADS
 
 FROM_THE_START = "new brokers, the first windows"
 THREE_BROKERS = "three brokers, full rate"
@@ -24,15 +27,15 @@ END_TO_END = "three brokers, end to end"
 TLS = "three brokers, TLS on all links"
 COMPACTION = "one broker, compaction"
 FULL_FETCHES = "one broker, full fetches"
-# The number of groups, and whether the records are evicted from the page cache.
-CATCHING_UP = {f"catching up from the {source}, {name}": (groups, source == "disk")
-               for source in ("disk", "page cache") for name, groups in (("one group", 1), ("five groups", 5))}
-SMALL_BATCHES = "one broker with threads, batches of 1 KiB"
 COLD_READERS = "slow disk, cold readers"
-# The rows of --headline, and those of them that have a goal against the previous release.
-ROWS = (FROM_THE_START, THREE_BROKERS, SMALL_PRODUCERS, OFFSET_COMMITS, TRANSACTIONS, TAIL, END_TO_END, TLS, COMPACTION, FULL_FETCHES,
-        *CATCHING_UP, SMALL_BATCHES, COLD_READERS)
-ROWS_WITH_BASELINE = (THREE_BROKERS, TRANSACTIONS, TAIL, END_TO_END, COMPACTION, FULL_FETCHES, SMALL_BATCHES)
+DEFAULT_BATCHES = "three brokers, batches of 16 KiB"
+DEFAULT_JAVA = "three brokers, Java's defaults"
+LIMITED_BANDWIDTH = "limited bandwidth, batches of 16 KiB"
+SLOW_SYNCS, SLOW_READS = "slow partition, syncs", "slow partition, reads"
+LONE_RECORD = "three brokers, one small record"
+STEADY_COMMITS = "three brokers, commits at a fixed rate"
+HEADLINE = (DEFAULT_BATCHES, LIMITED_BANDWIDTH, SLOW_SYNCS, SLOW_READS, LONE_RECORD, STEADY_COMMITS, THREE_BROKERS)
+COMMANDS = "short commands, 10,000 partitions"
 STATE_LOOP = "one broker with threads, batches of 16 KiB"
 BUSY_PARTITIONS = "slow disk, 500 busy"
 LARGE_BATCHES = "slow disk, batches of 128 KiB"
@@ -52,6 +55,16 @@ SHARE_OF_DISK = "share of what the disk can write"
 PEAK_MEMORY = "peak RSS of a broker, MiB"
 AT_LEAST, AT_MOST = "at least", "at most"
 MEETS = {AT_LEAST: operator.ge, AT_MOST: operator.le}
+
+# These figures must not be worse than the baseline's, unless their row has other goals for its speed. 5 % are allowed for noise.
+NOT_WORSE = {
+    (AT_LEAST, 0.95): (loads.RATE, loads.CONSUMERS_RATE, "MB/s", "requests/s", "transactions/s", "set/s", "link: MB/s", "far link: MB/s",
+                       tier_loads.READ_RATE, backup_loads.RATE, registry_loads.LOOK_UPS),
+    (AT_MOST, 1.05): (loads.CPU, loads.LOOP_MICROS, loads.DEVICE_BYTES, CPU_PER_GB, CPU_PER_PARTITION, CPU_PER_RECORD, CPU_PER_REQUEST,
+                      CPU_PER_TRANSACTION, CHANGE_CPU, RECORD_CPU, "p99 ms", "produce p99 ms", "start ms", "idle RSS MiB", "set, cpu us",
+                      "link: CPU s/GB", link_loads.LAG_P99, link_loads.PROMOTION_SECONDS, "with the link, % of a core",
+                      tier_loads.UPLOAD_CPU, tier_loads.P99_BESIDE_UPLOADS, backup_loads.HOLD_MILLIS, registry_loads.START_SECONDS,
+                      registry_loads.EMPTY_MEMORY, registry_loads.MEMORY_TO_SCHEMAS)}
 
 
 @dataclasses.dataclass
@@ -77,26 +90,29 @@ def better_kafka(results, title, name, best):
 
 
 def disturbance(results, title, *systems):
-    """A remark if the host took much processor time away while one of the systems was measured."""
-    stolen = max(results.median(title, system, STOLEN) or 0 for system in systems)
-    return f"; {stolen:.0f} % of a core stolen, NOT QUIET" if stolen >= QUIET_PERCENT else ""
+    """A remark if the host took much processor time away, or stalled, in most measurements of one of the systems."""
+    stolen, stall = (max(results.median(title, system, name) or 0 for system in systems) for name in (STOLEN, STALL))
+    is_quiet = stolen < QUIET_PERCENT and stall < STALL_MILLIS
+    return "" if is_quiet else f"; {stolen:.0f} % of a core stolen, stalls of {stall:.0f} ms, NOT QUIET"
 
 
-def against(results, goal, title, other, name, bound, target):
-    """A goal for the ratio to a Java system."""
-    ratios = results.ratios(title, OURS.name, other, name)
+def against(results, goal, title, other, name, bound, target, system=OURS.name):
+    """A goal for the ratio to another system."""
+    ratios = results.ratios(title, system, other, name)
     if not ratios:
         return Verdict(goal, None, bound, target)
-    remark = f"{show(results.median(title, OURS.name, name))} to {show(results.median(title, other, name))} of {other}"
+    remark = f"{show(results.median(title, system, name))} to {show(results.median(title, other, name))} of {other}"
     remark += f"; pairs {show(min(ratios))} to {show(max(ratios))}"
     if compilers := results.median(title, other, COMPILERS):
         remark += f"; compilers {compilers:.1f} %" + (", NOT WARM" if compilers >= WARM_PERCENT else "")
-    return Verdict(goal, median(ratios), bound, target, remark + disturbance(results, title, OURS.name, other))
+    return Verdict(goal, median(ratios), bound, target, remark + disturbance(results, title, system, other))
 
 
 def alone(results, goal, title, name, bound, target):
     values = results.values(title, OURS.name, name)
     remark = f"pairs {show(min(values))} to {show(max(values))}" if values else ""
+    if values and (before := results.median(title, BASELINE.name, name)) is not None:
+        remark += f"; before {show(before)}"
     return Verdict(goal, median(values), bound, target, remark + disturbance(results, title, OURS.name))
 
 
@@ -110,17 +126,45 @@ def cpu_to_kafka(results, title, name, target):
     return against(results, f"{title}: CPU, to Kafka", title, better_kafka(results, title, name, min), name, AT_MOST, target)
 
 
-def cpu_to_baseline(results, title, name, target):
-    return against(results, f"{title}: CPU, to {BASELINE.name}", title, BASELINE.name, name, AT_MOST, target)
+def to_before(results, title, label, name, bound, target):
+    return against(results, f"{title}: {label}, to before", title, BASELINE.name, name, bound, target)
 
 
 def headline_verdicts(results):
-    faster = better_kafka(results, THREE_BROKERS, loads.RATE, max)
+    yield alone(results, "device bytes per byte, batches of 16 KiB", DEFAULT_BATCHES, loads.DEVICE_BYTES, AT_MOST, 1.3)
+    yield to_before(results, LIMITED_BANDWIDTH, "rate", loads.RATE, AT_LEAST, 1.5)
+    for request, title in (("a produce", SLOW_SYNCS), ("a cached fetch", SLOW_READS)):
+        yield alone(results, f"p50 of {request} beside a slow partition, to that without", title, latency_loads.BESIDE_TO_WITHOUT,
+                    AT_MOST, 2)
+    yield alone(results, f"{LONE_RECORD}: system calls", LONE_RECORD, latency_loads.SYSTEM_CALLS, AT_MOST, 36)
+    yield to_before(results, LONE_RECORD, "CPU", latency_loads.SERVERS_CPU, AT_MOST, 0.85)
+    yield against(results, "  with network threads: CPU, to that without", LONE_RECORD, OURS.name, latency_loads.SERVERS_CPU, AT_MOST, 1.1,
+                  WITH_THREADS.name)
+    yield to_before(results, STEADY_COMMITS, "p99", "p99 ms", AT_MOST, 0.5)
+    yield to_before(results, THREE_BROKERS, "rate", loads.RATE, AT_LEAST, 1.1)
+    yield alone(results, "  or instead: to what the disk can write", THREE_BROKERS, SHARE_OF_DISK, AT_LEAST, 0.9)
+    yield to_before(results, THREE_BROKERS, "CPU", loads.CPU, AT_MOST, 1.08)
+    yield peak_memory(results)
+
+
+def not_worse_verdicts(results):
+    for title in results.rows:
+        # The goal of DEFAULT_BATCHES says nothing about its speed.
+        if title not in HEADLINE or title == DEFAULT_BATCHES:
+            yield from (to_before(results, title, name, name, *limit) for limit, names in NOT_WORSE.items() for name in names)
+
+
+def command_verdicts(results):
+    yield alone(results, "10,000 partitions: millrace status, s", COMMANDS, command_loads.STATUS_SECONDS, AT_MOST, 1)
+    yield alone(results, "10,000 partitions: millrace topics list, s", COMMANDS, command_loads.LIST_SECONDS, AT_MOST, 1)
+    yield alone(results, "millrace consume of 10,000 partitions: time, to kcat", COMMANDS, command_loads.WIDE_TO_KCAT, AT_MOST, 1)
+    yield alone(results, "millrace consume of 60 MB: time, to kcat", COMMANDS, command_loads.LONG_TO_KCAT, AT_MOST, 1)
+
+
+def everyday_verdicts(results):
     yield alone(results, "new brokers: p99 of the worst window, to the lower quartile", FROM_THE_START, everyday_loads.WORST_TO_USUAL,
                 AT_MOST, 3)
     yield alone(results, "  or instead: that p99 in ms", FROM_THE_START, everyday_loads.WORST_WINDOW, AT_MOST, 12)
-    for title, (groups, _) in CATCHING_UP.items():
-        yield cpu_to_kafka(results, title, CPU_PER_GB, 1.3 if groups == 1 else 0.8)
     yield against(results, "slow disk: rate of cold consumers, to Kafka", COLD_READERS,
                   better_kafka(results, COLD_READERS, loads.CONSUMERS_RATE, max), loads.CONSUMERS_RATE, AT_LEAST, 0.8)
     yield alone(results, "slow disk: produce p99 beside them, to a write of the idle disk", COLD_READERS, loads.P99_IN_IDLE_WRITES,
@@ -128,18 +172,14 @@ def headline_verdicts(results):
     yield cpu_to_kafka(results, TLS, CPU_PER_GB, 0.45)
     yield cpu_to_kafka(results, SMALL_PRODUCERS, CPU_PER_REQUEST, 0.5)
     yield cpu_to_kafka(results, OFFSET_COMMITS, CPU_PER_REQUEST, 0.5)
-    yield cpu_to_baseline(results, FULL_FETCHES, CPU_PER_PARTITION, 0.4)
-    yield against(results, f"the loop's CPU for a batch of 1 KiB, to {BASELINE.name}", SMALL_BATCHES, BASELINE.name, loads.LOOP_MICROS,
-                  AT_MOST, 0.7)
     yield against(results, f"{THREE_BROKERS}: CPU, to the C program", THREE_BROKERS, FLOOR.name, loads.CPU, AT_MOST, 1.15)
     yield cpu_to_kafka(results, FULL_FETCHES, CPU_PER_PARTITION, 1)
     for title, name in ((THREE_BROKERS, loads.CPU), (TRANSACTIONS, CPU_PER_TRANSACTION), (TAIL, CPU_PER_GB), (END_TO_END, CPU_PER_RECORD),
                         (COMPACTION, CPU_PER_GB)):
         yield cpu_to_kafka(results, title, name, 1)
-        yield cpu_to_baseline(results, title, name, 1)
-    yield against(results, f"{THREE_BROKERS}: rate, to Kafka", THREE_BROKERS, faster, loads.RATE, AT_LEAST, 1.5)
-    yield alone(results, "  or instead: to what the disk can write", THREE_BROKERS, SHARE_OF_DISK, AT_LEAST, 0.8)
-    yield peak_memory(results)
+    if faster := better_kafka(results, THREE_BROKERS, loads.RATE, max):
+        yield against(results, f"{THREE_BROKERS}: rate, to Kafka", THREE_BROKERS, faster, loads.RATE, AT_LEAST, 1.5)
+        yield alone(results, "  or instead: to what the disk can write", THREE_BROKERS, SHARE_OF_DISK, AT_LEAST, 0.8)
 
 
 def further_verdicts(results):
@@ -169,7 +209,6 @@ def tier_verdicts(results):
     yield Verdict("listings of the bucket for clients", max(listings, default=None), AT_MOST, 0)
     yield alone(results, "100 remote partitions: bytes drawn, to those consumed", TIER_PARTITIONS, tier_loads.DRAWN_TO_READ, AT_MOST, 1.3)
     yield alone(results, "uploads: CPU seconds per GiB", TIER_READS, tier_loads.UPLOAD_CPU, AT_MOST, 2)
-    yield alone(results, "produce p99 beside uploads, to none", TIER_PRODUCING, tier_loads.P99_BESIDE_UPLOADS, AT_MOST, 1.1)
     yield alone(results, "produce p99 while the store is down, to none", TIER_PRODUCING, tier_loads.P99_WITHOUT_STORE, AT_MOST, 1.05)
     yield alone(results, "a new replica: time with tiering, to that without", TIER_REPLICA, tier_loads.SYNC_TO_UNTIERED, AT_MOST, 0.1)
     yield alone(results, "ten times the remote segments: time of a start", TIER_SEGMENTS, tier_loads.START_TO_FEWER, AT_MOST, 2)
@@ -181,10 +220,8 @@ def tier_verdicts(results):
 
 def backup_verdicts(results):
     yield alone(results, "a restore loses the acknowledged records of, s", BACKUP_LOSS, backup_loads.LOSS_SECONDS, AT_MOST, 15)
-    yield alone(results, "the hold of a cut with 10,000 partitions: p99, ms", BACKUP_PARTITIONS, backup_loads.HOLD_MILLIS, AT_MOST, 10)
     yield alone(results, "ten times the partitions: time of a cut", BACKUP_PARTITIONS, backup_loads.CUT_TO_FEWER, AT_MOST, 12)
     yield alone(results, "ten times the partitions: time of a restore", BACKUP_PARTITIONS, backup_loads.RESTORE_TO_FEWER, AT_MOST, 12)
-    yield alone(results, "top rate of three brokers with a backup, to none", BACKUP_RATE, backup_loads.RATE_TO_NONE, AT_LEAST, 0.85)
     yield alone(results, "10 GiB in tiered topics are served after, s", BACKUP_TIERED, backup_loads.SERVING_SECONDS, AT_MOST, 60)
     yield alone(results, "an idle cluster: writes to the bucket in 50 intervals", BACKUP_IDLE, backup_loads.IDLE_WRITES, AT_MOST, 0)
     yield alone(results, "copies of a slow topic in the bucket", BACKUP_SLOW, backup_loads.COPIES, AT_MOST, 2.2)
@@ -202,15 +239,16 @@ def registry_verdicts(results):
 
 def judge(results):
     """The verdicts as dictionaries: all of --headline, and the others that the run has measured."""
-    others = *further_verdicts(results), *tier_verdicts(results), *backup_verdicts(results), *registry_verdicts(results)
-    measured = [verdict for verdict in others if verdict.value is not None]
+    others = everyday_verdicts, further_verdicts, tier_verdicts, backup_verdicts, registry_verdicts, command_verdicts, not_worse_verdicts
+    measured = [verdict for verdicts in others for verdict in verdicts(results) if verdict.value is not None]
     return [dataclasses.asdict(verdict) for verdict in (*headline_verdicts(results), *measured)]
 
 
 def print_verdicts(verdicts, also_unmeasured):
-    print(f"\n{'goal':68}{'result':>8}  {'target':16}holds")
+    width = max(len(verdict["goal"]) for verdict in verdicts)
+    print(f"\n{'goal':{width}}{'result':>8}  {'target':16}holds")
     for verdict in verdicts:
         if also_unmeasured or verdict["value"] is not None:
             holds = {True: "yes", False: "NO", None: "not measured"}[verdict["holds"]]
             target = f"{verdict['bound']} {show(verdict['target'])}"
-            print(f"{verdict['goal']:68}{show(verdict['value']):>8}  {target:16}{holds:7}{verdict['remark']}".rstrip(), flush=True)
+            print(f"{verdict['goal']:{width}}{show(verdict['value']):>8}  {target:16}{holds:7}{verdict['remark']}".rstrip(), flush=True)

@@ -172,23 +172,32 @@ def serves(port, partitions):
     return not any(code for code, _ in list_offsets(port, partitions, -1))
 
 
+def fetch(connection, topic, offsets, partition_bytes=1 << 20, wait_millis=500):
+    """One fetch with the limits of the Java consumer, which advances {partition: offset}. Returns the bytes of the whole batches and the
+    high watermark, by partition."""
+    wanted = array([struct.pack(">iqi", partition, offset, partition_bytes) for partition, offset in offsets.items()])
+    connection.socket.sendall(frame(FETCH, 4, struct.pack(">iiiib", -1, wait_millis, 1, 50 << 20, 0) + array([string(topic) + wanted])))
+    answer, found = connection.large_answer(), {}
+    answer.take(">i")  # throttle time
+    for partition, code, high_watermark, _, _, size in answer.partitions(">ihqqii"):
+        expect("Fetch", code)
+        end, total = answer.at + max(size, 0), 0
+        while answer.at + BATCH_START.size <= end:
+            base_offset, length, last_offset_delta = BATCH_START.unpack_from(answer.data, answer.at)
+            answer.at += 12 + length
+            if answer.at <= end:  # the last batch may be truncated
+                offsets[partition], total = base_offset + last_offset_delta + 1, total + 12 + length
+        answer.at = end
+        found[partition] = total, high_watermark
+    return found
+
+
 def read_to_end(connection, topic, partitions, partition_bytes=1 << 20, rotates=False):
-    """Fetches the partitions from offset 0, with the limits of the Java consumer. Returns the bytes of the batches."""
+    """Fetches the partitions from offset 0. Returns the bytes of the batches."""
     offsets, total = dict.fromkeys(partitions, 0), 0
     while offsets:
-        wanted = array([struct.pack(">iqi", partition, offset, partition_bytes) for partition, offset in offsets.items()])
-        connection.socket.sendall(frame(FETCH, 4, struct.pack(">iiiib", -1, 500, 1, 50 << 20, 0) + array([string(topic) + wanted])))
-        answer = connection.large_answer()
-        answer.take(">i")  # throttle time
-        for partition, code, high_watermark, _, _, size in answer.partitions(">ihqqii"):
-            expect("Fetch", code)
-            end = answer.at + max(size, 0)
-            while answer.at + BATCH_START.size <= end:
-                base_offset, length, last_offset_delta = BATCH_START.unpack_from(answer.data, answer.at)
-                answer.at += 12 + length
-                if answer.at <= end:  # the last batch may be truncated
-                    offsets[partition], total = base_offset + last_offset_delta + 1, total + 12 + length
-            answer.at = end
+        for partition, (size, high_watermark) in fetch(connection, topic, offsets, partition_bytes).items():
+            total += size
             if offsets[partition] >= high_watermark:
                 del offsets[partition]
             elif rotates and size > 0:  # the served partitions come last in the next fetch

@@ -50,21 +50,38 @@ def thread_shares(bed, usage):
     return {LOOP_SHARE: shares.pop("main")} | {f"threads '{name}', % of CPU": share for name, share in shares.items() if share >= 1}
 
 
-def full_rate(bed, messages, in_flight, seconds, size=MESSAGE_BYTES, codec=None):
-    """Each of twelve partitions has a connection that keeps `in_flight` batches of so many messages outstanding."""
+def count_device_bytes(bed, topics):
+    """Returns a function for the time after a final sync. It takes the bytes that were produced since, and gives the figure."""
+    def figure(produced):
+        replicated, grown = produced * bed.copies, bed.segment_bytes(topics) - stored
+        # Batches that are only in a journal and in the broker's memory have yet to be written to their segments.
+        return {DEVICE_BYTES: ((bed.disk.counts() - before).bytes_written + max(replicated - grown, 0)) / replicated}
+
+    if not bed.disk:
+        return lambda _: {}
+    before, stored = bed.disk.counts(), bed.segment_bytes(topics)
+    return figure
+
+
+def full_rate(bed, messages, in_flight, seconds, size=MESSAGE_BYTES, codec=None, batches=1):
+    """Twelve partitions get batches of so many messages. A connection serves `batches` of them, has a batch for each in every request, and
+    keeps `in_flight` requests outstanding."""
     batch_bytes = len(record_batch(messages, size=size, codec=codec))
     while True:
         with bed.scratch("load", 1, replicas_on(bed)) as topics:
-            streams, meter = bed.streams(topics, messages, 1, PARTITIONS, size=size, codec=codec), bed.meter()
+            streams = bed.streams(topics, messages, batches, PARTITIONS, size=size, codec=codec)
+            device_bytes, meter = count_device_bytes(bed, topics), bed.meter()
             load = bed.send(streams, bed.seconds(seconds), in_flight)
             acknowledged, own_cpu = time.monotonic(), time.thread_time()
             bed.write_back()
             sync_seconds, sync_cpu = time.monotonic() - acknowledged, time.thread_time() - own_cpu
             usage = meter.stop()
-        count = load.requests * messages
+            produced = load.requests * batches * batch_bytes
+            written = device_bytes(produced)
+        count = load.requests * batches * messages
         gigabytes = count * size / 1e9
         yield {RATE: count / load.seconds, "msg/s, up to a final sync": count / (load.seconds + sync_seconds),
-               STORED: load.requests * batch_bytes * bed.copies / load.seconds / 1e6,
+               STORED: produced * bed.copies / load.seconds / 1e6, **written,
                "CPU s/GB of the servers": usage.servers / gigabytes, CPU: (usage.servers + usage.kernel + sync_cpu) / gigabytes,
                **({LOOP_MICROS: usage.by_name["main"] / load.requests * 1e6} if bed.has_state_loop else {}),
                **load.latencies(), **({"compression ratio": messages * size / batch_bytes} if codec else {}),
@@ -95,17 +112,14 @@ def fixed_rate(bed, rate):
 def device_load(bed, topics, streams, batches, messages, in_flight, bytes_max=None):
     """The figures of a load on the slow disk, whose requests have so many batches of so many messages."""
     bed.write_back()
-    write_time, stored = write_seconds(bed.logs), bed.segment_bytes(topics)
+    write_time, device_bytes = write_seconds(bed.logs), count_device_bytes(bed, topics)
     before, meter = bed.disk.counts(), bed.meter()
     load = bed.send(streams, bed.seconds(10), in_flight, bytes_max=bytes_max)
     during, usage = bed.disk.counts() - before, meter.stop()
     bed.write_back()
-    produced = load.requests * batches * len(record_batch(messages))
-    # Batches that are only in a journal and in the broker's memory have yet to be written to their segments.
-    unwritten = max(produced - (bed.segment_bytes(topics) - stored), 0)
     return {RATE: load.requests * batches * messages / load.seconds, **load.latencies(), "one write of the disk, ms": write_time * 1000,
             P50_IN_WRITES: load.p50 / write_time, P99_IN_WRITES: load.p99 / write_time,
-            DEVICE_BYTES: ((bed.disk.counts() - before).bytes_written + unwritten) / produced,
+            **device_bytes(load.requests * batches * len(record_batch(messages))),
             "device requests/s": (during.reads + during.writes) / load.seconds,
             "CPU us a batch": usage.servers / (load.requests * batches) * 1e6,
             **side_figures(bed, load, usage), **thread_shares(bed, usage)}

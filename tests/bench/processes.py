@@ -9,6 +9,8 @@ import resource
 import subprocess
 import time
 
+from host_probe import PROBE
+
 PROGRAM_SECONDS = 900  # for one run of a load program
 KERNEL_THREAD = 0x200000  # PF_KTHREAD
 COMPILERS = "compilers, % of CPU"  # the name of a figure
@@ -102,6 +104,7 @@ class Meter:
         self.began = time.monotonic()
 
     def stop(self):
+        PROBE.note_measurement(self.began)
         seconds, (idle, stolen), clients = time.monotonic() - self.began, machine_seconds(), client_cpu_seconds() - self.clients
         servers = sum(map(cpu_seconds, self.pids)) - self.servers
         by_name = collections.Counter()

@@ -39,11 +39,11 @@ class Results:
         """A column for each system, and one for the ratio of `ours` to each of `compared`."""
         systems = self.rows.get(title, {})
         compared = [other for other in compared if other in systems]
-        print(f"\n{title:48}" + "".join(f"{heading:>16}" for heading in [*systems, *(f"to {other}" for other in compared)]))
+        print(f"\n{title:56}" + "".join(f"{heading:>16}" for heading in [*systems, *(f"to {other}" for other in compared)]))
         for name in dict.fromkeys(name for pairs in systems.values() for figures in pairs for name in figures):
             cells = [self.median(title, system, name) for system in systems]
             cells += [median(self.ratios(title, ours, other, name)) for other in compared]
-            print(f"  {name:46}" + "".join(f"{show(cell):>16}" for cell in cells), flush=True)
+            print(f"  {name:54}" + "".join(f"{show(cell):>16}" for cell in cells), flush=True)
 
     def write(self, path, **more):
         """Each measurement has one line, and each figure five significant digits."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures our servers and the Java servers in one run, in turn (ours, Java, ours, Java, …), and prints medians and the median
+"""Measures our servers and the Java servers in one run, in turn, and prints medians and the median
 of the ratios of the pairs. tests/bench/README.md describes the method. Exits with status 1 when a row failed."""
 import argparse
 import contextlib
@@ -11,7 +11,6 @@ import re
 import shutil
 import signal
 import socket
-import statistics
 import struct
 import subprocess
 import sys
@@ -28,27 +27,38 @@ from broker_cluster import JVM, PROMPT_DELETION
 from brokers import Brokers
 from comparison import Comparison
 from coordinators import Coordinators
+from harness.bare_machine import own_network
+from harness.failing_disks import make_mounts_private
 from harness.faults.slow_disk import MAKE_FILE_SYSTEM
 from harness.free_port import free_port
-from harness.paths import ROOT
-from harness.servers.old_releases import PREVIOUS_RELEASE, build_release
+from harness.paths import ROOT, SUPPORT
+from harness.servers.old_releases import build_release
 from harness.waiting import eventually
+from host_probe import PROBE
 from kafka_load import Connection, delete_topics
 from large_console import report_console
 from local_programs import report_local_programs
 from machine import describe_machine
 from many_topics import report_many_topics
 from operators import measure_operator, report_targets
+from pairs import alternating_pairs
 from processes import COMPILERS, Meter, cpu_seconds, output_of, outputs_of, rss_mib, warm_up
 from results import Results
-from testbed import OURS, jars_of
+from testbed import BASELINE, BASELINE_COMMIT, KAFKA_4, OURS, jars_of
 from tls import measure_tls
 
 READERS = 2
-
-
-def median(values, digits):
-    return f"{statistics.median(values):.{digits}f}" if values else "-"
+# The rows that have no counterpart among the Java servers. Each load takes the options.
+FEATURES = {
+    goals.LINK_CATCHING_UP: link_loads.catching_up, goals.LINK_LAG: link_loads.steady_lag, goals.LINK_PROMOTION: link_loads.promotion,
+    goals.LINK_IDLE: link_loads.idle, goals.LINK_BACK: link_loads.copying_back,
+    goals.TIER_READS: tier_loads.uploads_and_reads, goals.TIER_PRODUCING: tier_loads.producing, goals.TIER_REPLICA: tier_loads.new_replica,
+    goals.TIER_SEGMENTS: tier_loads.many_segments, goals.TIER_PARTITIONS: tier_loads.many_partitions,
+    goals.BACKUP_LOSS: backup_loads.lost_records, goals.BACKUP_PARTITIONS: backup_loads.many_partitions,
+    goals.BACKUP_RATE: backup_loads.full_rate, goals.BACKUP_TIERED: backup_loads.tiered_topics, goals.BACKUP_IDLE: backup_loads.idle,
+    goals.BACKUP_SLOW: backup_loads.slow_topic, goals.BACKUP_LARGE: backup_loads.large_cuts, goals.BACKUP_DEV: backup_loads.dev_trickle,
+    goals.REGISTRY: registry_loads.many_schemas}
+NEWER_THAN_BASELINE = (goals.TIER_PARTITIONS, goals.BACKUP_SLOW, goals.BACKUP_LARGE, goals.BACKUP_DEV)
 
 
 def knows_itself(port):
@@ -98,23 +108,17 @@ class Server:
         self.log.close()
 
 
-class Bench:
-    def __init__(self, arguments):
+class Build:
+    """The rows outside comparison.py, for one build of our programs. Its servers have their files in the folder."""
+
+    def __init__(self, arguments, folder):
         self.arguments = arguments
         self.bin = arguments.bin
         self.tests = arguments.tools
-        self.jars = {product: None if arguments.ours else getattr(arguments, product) or jars_of(product)
-                     for product in ("zookeeper", "kafka")}
-        self.results = Results()
-        self.pairs = arguments.pairs
-        self.only = arguments.only
-        self.with_java = not arguments.ours
         self.quick = arguments.quick
-        self.failed = False
-        self.has_heading = False
         self.seconds = 2 if arguments.quick else 3
         self.scale = 1 if arguments.quick else 4
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="millrace-bench-"))
+        self.folder = folder
 
     def fresh(self, name):
         folder = self.folder / name
@@ -143,7 +147,7 @@ class Bench:
         else:
             (folder / "log4j.properties").write_text("log4j.rootLogger=OFF\n")
             command = [*JVM, f"-Dlog4j.configuration=file:{folder}/log4j.properties",
-                       "-cp", self.jars["kafka"] + "/*", "kafka.Kafka", "server.properties"]
+                       "-cp", self.arguments.kafka + "/*", "kafka.Kafka", "server.properties"]
         return Server(folder, command, port, knows_itself)
 
     def run_broker(self, ours, flush, size):
@@ -218,93 +222,113 @@ class Bench:
         printed = subprocess.run([self.tests / "acl_bench"], stdout=subprocess.PIPE, text=True, check=True).stdout
         return {name: float(figure) for name, figure in (line.split("\t") for line in printed.splitlines())}
 
-    def attempt(self, title, rounds, ours):
-        """The next figures of one side; none when it fails, which is said, or has failed."""
-        try:
-            return next(rounds, {})
-        except Exception as error:  # whatever it is, the other rows are still worth having
-            self.failed = True
-            print(f"{title:28} FAILED ({'ours' if ours else 'Java'}): {type(error).__name__}: {error}", flush=True)
-            return {}
+    def rows_with_java(self):
+        """By title, a function that takes whether it is to measure our servers."""
+        coordinators = Coordinators(self.bin / "millrace-coordinator", self.arguments.zookeeper, self.tests / "zk_bench", self.seconds,
+                                    self.quick)
+        return {goals.COORDINATORS: coordinators.three_sets, "coordinator": coordinators.alone,
+                "coordinator, 1 M znodes": coordinators.many_znodes, "coordinators, ensemble of 3": coordinators.three,
+                **{f"broker {size} B {'flush' if flush else 'page cache'}": functools.partial(self.run_broker, flush=flush, size=size)
+                   for size in (100, 1024) for flush in (False, True)},
+                "broker idle": lambda ours: self.run_idle(lambda: self.idle_broker(ours)),
+                **Brokers(self.bin, self.arguments.kafka, self.quick).rows(),
+                "broker TLS": lambda ours: measure_tls(self.bin, None if ours else self.arguments.kafka, self.quick)}
+
+    def java_rows(self):
+        return {title: functools.partial(measure, False) for title, measure in self.rows_with_java().items()}
+
+    def own_rows(self):
+        return {**{title: functools.partial(measure, True) for title, measure in self.rows_with_java().items()},
+                **{title: functools.partial(load, self.arguments) for title, load in FEATURES.items()},
+                "operator idle": lambda: self.run_idle(lambda: (self.operator(), []))}
+
+
+def isolate():
+    """From here on, mounts end with the benchmark, and all connections use Reno. BBR would pace them with timers, which costs CPU time
+    that has no use on loopback."""
+    make_mounts_private()
+    try:
+        own_network()
+        pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").write_text("reno")
+    except (SystemExit, OSError):
+        print("All systems keep the host's congestion control, except for a baseline that chooses its own.", flush=True)
+
+
+class Bench:
+    def __init__(self, arguments, folder):
+        self.arguments = arguments
+        self.bin = arguments.bin
+        self.folder = folder
+        self.results = Results()
+        self.failed = False
 
     def is_chosen(self, title):
-        """By --only. Without that option, a run has all rows, or with --headline only those of the goals."""
-        return not self.arguments.headline if self.only is None else re.search(self.only, title) is not None
+        """By --only. Without that option, a run has all rows, or with --headline only those of the main goals."""
+        return not self.arguments.headline if self.arguments.only is None else re.search(self.arguments.only, title) is not None
 
-    def compare(self, title, measure):
-        """measure(ours) returns figures by name. One that is a generator yields them for each pair, from servers that it keeps."""
-        if not self.is_chosen(title):
-            return
-        if not self.has_heading:
-            self.has_heading = True
-            print(f"\n{'':28} {'':42} {'ours':>14} {'Java':>14} {'ratio':>8}", flush=True)
+    def download(self):
+        """What the chosen rows need, because they run without a network."""
+        if not self.arguments.ours:
+            self.arguments.zookeeper = self.arguments.zookeeper or jars_of("zookeeper")
+            self.arguments.kafka = self.arguments.kafka or jars_of("kafka")
+        if not self.arguments.ours or any(map(self.is_chosen, (goals.DEFAULT_JAVA, goals.END_TO_END))):
+            jars_of("kafka", KAFKA_4.kafka_version)
+        if any(self.is_chosen(title) for title in FEATURES if title.startswith(("tier,", "backup,"))):
+            subprocess.run([SUPPORT / "object_stores.sh", "minio"], stdout=subprocess.DEVNULL, check=False)
 
-        def rounds(ours):
-            while ours or self.with_java:
-                figures = measure(ours)
+    def rounds(self, title, system, measure):
+        """measure() returns figures by name. One that is a generator yields them for each pair, from servers that it keeps."""
+        try:
+            while True:
+                figures = measure()
                 yield from figures if inspect.isgenerator(figures) else [figures]
+        except Exception as error:  # whatever it is, the other systems and rows are still worth having
+            self.failed = True
+            print(f"\n{title} FAILED ({system}): {type(error).__name__}: {error}", flush=True)
 
-        with contextlib.closing(rounds(True)) as of_ours, contextlib.closing(rounds(False)) as of_java:
-            pairs = [(self.attempt(title, of_ours, True), self.attempt(title, of_java, False)) for _ in range(self.pairs)]
-        for of_ours, of_java in pairs:
-            self.results.add(title, OURS.name, of_ours)
-            self.results.add(title, goals.JAVA, of_java)
-        for key in dict.fromkeys(key for pair in pairs for side in pair for key in side):
-            ours, java = (median([pair[side][key] for pair in pairs if key in pair[side]], 2) for side in (0, 1))
-            ratio = median([one[key] / other[key] for one, other in pairs if key in one and other.get(key, 0) > 0], 3)
-            print(f"{title:28} {key:42} {ours:>14} {java:>14} {ratio:>8}", flush=True)
-
-    def alone(self, title, measure):
-        """What has no counterpart among the Java servers."""
-        self.compare(title, lambda ours: measure() if ours else {})
+    def compare(self, title, measures):
+        with contextlib.ExitStack() as stack:
+            rounds = {system: stack.enter_context(contextlib.closing(self.rounds(title, system, measure)))
+                      for system, measure in measures.items()}
+            for pair in alternating_pairs(title, rounds, self.arguments):
+                for system, figures in pair.items():
+                    self.results.add(title, system, figures)
+        self.results.print_row(title, OURS.name, [BASELINE.name, goals.JAVA])
 
     def run(self):
-        machine = describe_machine(self.folder)
+        self.download()
+        isolate()
+        PROBE.start(self.folder)
+        machine, comparison = describe_machine(self.folder), Comparison(self.arguments, self.results)
         print(", ".join(f"{name}: {value}" for name, value in machine.items()), flush=True)
         try:
-            self.failed |= not Comparison(self.arguments, self.results).run(self.is_chosen)
+            self.failed |= not comparison.run(self.is_chosen)
             self.run_pairs()
         finally:
-            shutil.rmtree(self.folder)
             verdicts = goals.judge(self.results)
+            if comparison.has_own_disk:
+                machine["file system"] = f"{self.arguments.file_system} on a loop device, on {machine['file system']}"
             if self.arguments.json:
                 commit = subprocess.run(["git", "-C", ROOT, "describe", "--always", "--dirty"], capture_output=True, text=True, check=False)
-                self.results.write(self.arguments.json, machine=machine, commit=commit.stdout.strip(), quick=self.quick, goals=verdicts)
+                self.results.write(self.arguments.json, machine=machine, commit=commit.stdout.strip(), quick=self.arguments.quick,
+                                   goals=verdicts)
         if self.arguments.headline or any(verdict["value"] is not None for verdict in verdicts):
             goals.print_verdicts(verdicts, self.arguments.headline)
         return 1 if self.failed else 0
 
+    def baseline_rows(self):
+        arguments = argparse.Namespace(**vars(self.arguments) | {"bin": self.arguments.baseline, "setting": []})
+        rows = Build(arguments, self.folder / BASELINE.name).own_rows()
+        return {title: measure for title, measure in rows.items() if title not in NEWER_THAN_BASELINE}
+
     def run_pairs(self):
-        coordinators = Coordinators(self.bin / "millrace-coordinator", self.jars["zookeeper"], self.tests / "zk_bench", self.seconds,
-                                    self.quick)
-        self.compare(goals.COORDINATORS, coordinators.three_sets)
-        self.compare("coordinator", coordinators.alone)
-        self.compare("coordinator, 1 M znodes", coordinators.many_znodes)
-        self.compare("coordinators, ensemble of 3", coordinators.three)
-        for size in (100, 1024):
-            for flush in (False, True):
-                name = f"broker {size} B {'flush' if flush else 'page cache'}"
-                self.compare(name, lambda ours, f=flush, s=size: self.run_broker(ours, f, s))
-        self.compare("broker idle", lambda ours: self.run_idle(lambda: self.idle_broker(ours)))
-        for title, measure in Brokers(self.bin, self.jars["kafka"], self.quick).rows().items():
-            self.compare(title, measure)
-        self.compare("broker TLS", lambda ours: measure_tls(self.bin, None if ours else self.jars["kafka"], self.quick))
-        for title, load in ((goals.LINK_CATCHING_UP, link_loads.catching_up), (goals.LINK_LAG, link_loads.steady_lag),
-                            (goals.LINK_PROMOTION, link_loads.promotion), (goals.LINK_IDLE, link_loads.idle),
-                            (goals.LINK_BACK, link_loads.copying_back),
-                            (goals.TIER_READS, tier_loads.uploads_and_reads), (goals.TIER_PRODUCING, tier_loads.producing),
-                            (goals.TIER_REPLICA, tier_loads.new_replica), (goals.TIER_SEGMENTS, tier_loads.many_segments),
-                            (goals.TIER_PARTITIONS, tier_loads.many_partitions),
-                            (goals.BACKUP_LOSS, backup_loads.lost_records), (goals.BACKUP_PARTITIONS, backup_loads.many_partitions),
-                            (goals.BACKUP_RATE, backup_loads.full_rate), (goals.BACKUP_TIERED, backup_loads.tiered_topics),
-                            (goals.BACKUP_IDLE, backup_loads.idle), (goals.BACKUP_SLOW, backup_loads.slow_topic),
-                            (goals.BACKUP_LARGE, backup_loads.large_cuts), (goals.BACKUP_DEV, backup_loads.dev_trickle),
-                            (goals.REGISTRY, registry_loads.many_schemas)):
-            self.alone(title, functools.partial(load, self.arguments))
-        self.alone("ns of an ACL decision", self.acl_decisions)
-        self.alone("operator idle", lambda: self.run_idle(lambda: (self.operator(), [])))
+        build = Build(self.arguments, self.folder)
         operator_figures = functools.cache(lambda: measure_operator(self.bin))  # one run serves all pairs
-        self.alone("operator, 10 clusters", operator_figures)
+        rows = {OURS.name: build.own_rows() | {"ns of an ACL decision": build.acl_decisions, "operator, 10 clusters": operator_figures},
+                BASELINE.name: self.baseline_rows() if self.arguments.baseline else {},
+                goals.JAVA: {} if self.arguments.ours else build.java_rows()}
+        for title in filter(self.is_chosen, rows[OURS.name]):
+            self.compare(title, {system: measures[title] for system, measures in rows.items() if title in measures})
         if operator_figures.cache_info().currsize and not report_targets(operator_figures()):
             self.failed = True
         if self.is_chosen("local programs") and not report_local_programs(self.bin):
@@ -323,26 +347,32 @@ def main():
     parser.add_argument("--kafka", help="the directory of the jars of Kafka 3.9; default: fetched with Maven")
     parser.add_argument("--headline", action="store_true", help="run the rows of the main goals, in addition to those of --only")
     parser.add_argument("--only", help="rows in whose title this regular expression is found")
-    parser.add_argument("--pairs", type=int, help="default: 5, or 3 with --headline")
+    parser.add_argument("--pairs", type=int, default=5, help="default: 5")
+    parser.add_argument("--baseline", type=lambda path: pathlib.Path(path).absolute(), metavar="BIN",
+                        help=f"the programs of commit {BASELINE_COMMIT}; default: they are built, unless --only alone chooses the rows")
+    parser.add_argument("--patience", type=float, metavar="SECONDS",
+                        help="the time that a row may spend on pairs that the host has disturbed; default: 0, or 300 with --headline")
     parser.add_argument("--quick", action="store_true", help="short runs and no warm-up, for a first look")
     parser.add_argument("--ours", action="store_true", help="leave the Java servers out")
     parser.add_argument("--json", type=pathlib.Path, help="write the figures of every pair to this file")
     shipped = parser.add_argument_group("rows that compare the brokers as shipped")
     shipped.add_argument("--setting", action="append", default=[], metavar="KEY=VALUE", help="a setting of our brokers")
-    shipped.add_argument("--baseline", type=lambda path: pathlib.Path(path).absolute(), metavar="BIN",
-                         help=f"the programs of commit {PREVIOUS_RELEASE}; default: none, but --headline builds them")
     shipped.add_argument("--seconds", type=float, help="the length of each measurement")
-    shipped.add_argument("--warm-up", type=float, metavar="SECONDS", help="the longest warm-up of a JVM; default: up to 900, by row")
-    shipped.add_argument("--file-system", choices=MAKE_FILE_SYSTEM, default="ext4", help="of the slow disk; default: ext4")
+    shipped.add_argument("--warm-up", type=float, metavar="SECONDS", help="the longest warm-up, also with --quick; default: by row")
+    shipped.add_argument("--file-system", choices=MAKE_FILE_SYSTEM, default="ext4", help="of the brokers' disks; default: ext4")
+    shipped.add_argument("--host-disk", action="store_true", help="keep the logs in TMPDIR itself, and not on a loop device")
     arguments = parser.parse_args()
     arguments.tools = arguments.tools or arguments.bin.parent / "tests"
-    arguments.pairs = arguments.pairs or (3 if arguments.headline else 5)
-    if arguments.headline and not arguments.baseline:
-        broker = build_release(PREVIOUS_RELEASE, arguments.bin.parent / "releases" / PREVIOUS_RELEASE, "millrace-coordinator")
+    if arguments.patience is None:
+        arguments.patience = 300 if arguments.headline and not arguments.quick else 0
+    if not arguments.baseline and (arguments.headline or not arguments.only):
+        broker = build_release(BASELINE_COMMIT, arguments.bin.parent / "releases" / BASELINE_COMMIT, "millrace-coordinator",
+                               "millrace-operator", "millrace")
         arguments.baseline = broker and broker.parent
     # Unwinds the stack, which stops the servers and removes their files.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    return Bench(arguments).run()
+    with tempfile.TemporaryDirectory(prefix="millrace-bench-") as folder:
+        return Bench(arguments, pathlib.Path(folder)).run()
 
 
 if __name__ == "__main__":

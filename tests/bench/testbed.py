@@ -1,4 +1,5 @@
-"""Brokers as they are shipped: Millrace, its previous release, Kafka 3.9 on a coordinator of ours, and Kafka 4 with KRaft."""
+"""Brokers as they are shipped: Millrace, an earlier commit of it, Kafka 3.9 on a coordinator of ours, and Kafka 4 with KRaft."""
+import contextlib
 import dataclasses
 import json
 import os
@@ -8,13 +9,16 @@ import subprocess
 import time
 
 from broker_cluster import JVM_OPTIONS, PROMPT_DELETION, TIED, Cluster, start_coordinator, sync_file_system, temporary_folder
+from harness.faults.preload import preload
 from harness.free_port import free_port
 from harness.kafka_servers import Broker, JavaBroker, kafka_logging
 from harness.kafka_tls import Authority, add_listeners
 from harness.servers.kraft import KAFKA_4_VERSION, KraftBroker
-from harness.servers.old_releases import PREVIOUS_RELEASE
 from harness.zk_servers import java_jars
 from processes import PROGRAM_SECONDS, Meter, take_peak_rss_mib
+
+BASELINE_COMMIT = "d2b2f6d2"
+SLOW_SYNCS, SLOW_READS = "slow-syncs", "slow-reads"  # the names of topics begin with these
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,7 +30,8 @@ class System:
 
 OURS = System("Millrace")
 UNSYNCED = System("without syncs", settings=("millrace.flush.before.ack=false",))
-BASELINE = System(PREVIOUS_RELEASE)
+WITH_THREADS = System("with threads", settings=("num.network.threads=2",))
+BASELINE = System("before")
 FLOOR = System("C program")
 KAFKA_3 = System("Kafka 3.9.2", "3.9.2")
 KAFKA_4 = System(f"Kafka {KAFKA_4_VERSION}", KAFKA_4_VERSION)
@@ -38,10 +43,12 @@ class Layout:
     """The part of a cluster that a row chooses. It is the same for all systems."""
 
     brokers: int
-    slow_disk: bool = False
+    slow_disk: dict | None = None  # the limits, as arguments of slow_disk()
     settings: tuple = ()
     heap: str = "1g"
     tls: bool = False  # between the brokers, and on a second port for clients
+    processors: int | None = None  # that each broker may use
+    slow_topics: bool = False  # broker 1 is slow to sync SLOW_SYNCS, and all are slow to read SLOW_READS
 
 
 @dataclasses.dataclass(frozen=True)
@@ -82,12 +89,12 @@ class LoadTarget:
         """The length of a measurement."""
         return self.options.seconds or (2 if self.options.quick else usual)
 
-    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None, lead_in=0):
+    def send(self, streams, seconds, in_flight, rate=0, bytes_max=None, lead_in=0, launcher=()):
         """Runs produce_load with the result of streams(). It stops early rather than fill more than a third of the free space."""
         room = shutil.disk_usage(self.logs).free // (3 * self.copies)
         requests_max = max(min(room, bytes_max or room) // len(streams[0][1][0]), 1)
         frames = b"".join(struct.pack(">ii", port, sum(map(len, frames))) + b"".join(frames) for port, frames in streams)
-        command = [self.options.tools / "produce_load", *map(str, (lead_in + seconds, lead_in, in_flight, rate, requests_max))]
+        command = [*launcher, self.options.tools / "produce_load", *map(str, (lead_in + seconds, lead_in, in_flight, rate, requests_max))]
         done = subprocess.run(command, input=frames, capture_output=True, timeout=PROGRAM_SECONDS, check=False)
         if done.returncode != 0:
             raise RuntimeError(f"{done.stderr.decode().strip()}\n{self.log_text()}")
@@ -98,7 +105,7 @@ class LoadTarget:
 
 
 class Testbed(Cluster, LoadTarget):
-    """disk: the SlowDisk for the log directories, or None."""
+    """disk: the Disk for the log directories, or None."""
 
     def __init__(self, stack, options, system, layout, disk):
         folder = temporary_folder(stack)
@@ -106,6 +113,7 @@ class Testbed(Cluster, LoadTarget):
         self.system = system
         self.has_state_loop = not self.is_java
         self.disk = disk
+        self.has_slow_disk = layout.slow_disk is not None
         self.binaries = options.baseline if system is BASELINE else options.bin
         self.authority = Authority(folder / "authority") if layout.tls else None
         self.tls_ports = []
@@ -116,6 +124,12 @@ class Testbed(Cluster, LoadTarget):
             ports = [free_port() for _ in brokers]
             for broker in brokers:
                 broker.join(ports)
+        if layout.slow_topics:
+            preload("slow_files", folder, brokers, SLOW_SYNCS=f"/data-1/{SLOW_SYNCS}", SLOW_READS=f"/{SLOW_READS}")
+        if layout.processors:
+            processors = ",".join(map(str, sorted(os.sched_getaffinity(0))[:layout.processors]))
+            for broker in brokers:
+                broker.command = ["taskset", "--cpu-list", processors, *broker.command]
         Cluster.__init__(self, stack, folder, zookeeper, brokers)
 
     def make_broker(self, folder, number, layout, zookeeper):
@@ -149,13 +163,20 @@ class Testbed(Cluster, LoadTarget):
         """Returns when everything that the brokers have written is on the disk, and a slow disk has become quiet."""
         sync_file_system(self.logs)
         deadline, before = time.monotonic() + 30, None
-        while self.disk and (now := self.disk.counts()) != before and time.monotonic() < deadline:
+        while self.has_slow_disk and (now := self.disk.counts()) != before and time.monotonic() < deadline:
             before = now
             time.sleep(0.3)
             sync_file_system(self.logs)
 
     def segment_bytes(self, topics):
         return sum(file.stat().st_size for folder in self.folders_of(topics) for file in folder.glob("*.log"))
+
+    def journal_bytes(self):
+        total = 0
+        for broker in self.brokers:
+            with contextlib.suppress(FileNotFoundError):  # an idle journal is removed
+                total += sum(file.stat().st_size for file in broker.data.glob("millrace.journal*/*"))
+        return total
 
     def files_of(self, topic, partitions):
         return [file for partition in partitions for file in (self.first.data / f"{topic}-{partition}").iterdir()]

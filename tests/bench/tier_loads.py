@@ -33,7 +33,7 @@ READ_TO_PLAIN = "consumer's rate, to the plain client's"
 FIRST_RECORDS = "first records, ms"
 LISTINGS = "listings during the reads"
 UPLOAD_CPU = "uploads, CPU s/GiB"
-P99_BESIDE_UPLOADS = "p99 beside uploads, to none"
+P99_BESIDE_UPLOADS = "p99 beside uploads, ms"
 P99_WITHOUT_STORE = "p99 with the store down, to none"
 SYNC_TO_UNTIERED = "time with tiering, to that without"
 START_TO_FEWER = "start, to a tenth of the segments"
@@ -217,8 +217,9 @@ def producing(options):
             bed.store.start()
             bed.wait_for_uploads(tiered)
             none = (before + after) / 2
-            yield {"p99 without tiering, ms": none, "its second run, to its first": after / before, "p99 beside uploads, ms": beside,
-                   "uploaded meanwhile, MB": uploaded / 1e6, "p99 with the store down, ms": down, P99_BESIDE_UPLOADS: beside / none,
+            yield {"p99 without tiering, ms": none, "its second run, to its first": after / before, P99_BESIDE_UPLOADS: beside,
+                   "uploaded meanwhile, MB": uploaded / 1e6, "p99 with the store down, ms": down,
+                   "p99 beside uploads, to none": beside / none,
                    P99_WITHOUT_STORE: down / none, PEAK_MEMORY: bed.take_peak_rss_mib(), STOLEN: meter.stop().stolen_percent}
 
 

@@ -1,4 +1,4 @@
-"""Runs two rows of the benchmark for a moment, and checks that its load client reports stalls and errors. Usage: bench_rows.py BIN"""
+"""Runs some rows of the benchmark for a moment, and checks that its load client reports stalls and errors. Usage: bench_rows.py BIN"""
 import concurrent.futures
 import json
 import os
@@ -11,11 +11,13 @@ import tempfile
 import time
 
 from harness.faults.delaying_proxy import HttpDelayingProxy
+from harness.faults.slow_disk import slow_disk
 from harness.kafka_servers import Checks
 from harness.paths import TESTS
 from harness.unchecked import report_unchecked
 
 FIXED_RATE, SLOW_DISK = "three brokers, fixed rate of 1000", "slow disk, 10 busy"
+LIMITED, REGISTRY = "limited bandwidth, batches of 16 KiB", "registry, 100,000 schemas"
 # A Produce request for t-0, whose batch is a header without a producer id.
 REQUEST = struct.pack(">ihhihhhiih1siii", 98, 0, 7, 0, 0, -1, -1, 1000, 1, 1, b"t", 1, 0, 61) + b"\xff" * 61
 STALL_SECONDS = 0.2
@@ -60,35 +62,58 @@ def check_proxy(checks):
         checks.equal("it does not count that as a request", proxy.request_lines, [b"GET / HTTP/1.1"])
 
 
-def check_rows(checks, binaries, folder):
-    scratch, file = folder / "scratch", folder / "results.json"
-    scratch.mkdir()
-    printed = subprocess.run([TESTS / "bench/run.sh", binaries, "--ours", "--quick", "--pairs", "1", "--seconds", "0.1", "--json", file,
-                              "--only", f"^({FIXED_RATE}|{SLOW_DISK})$"],
-                             env={**os.environ, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE, text=True, check=False)
-    print(printed.stdout)
-    checks.equal("the benchmark succeeds", printed.returncode, 0)
-    checks.equal("it leaves no files or mounts", list(scratch.iterdir()), [])
-    results = json.loads(file.read_text())
+def run_rows(checks, binaries, titles, *options):
+    """Returns the results, and whether the rows on the slow disk ran."""
+    with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
+        scratch, file = pathlib.Path(folder, "scratch"), pathlib.Path(folder, "results.json")
+        scratch.mkdir()
+        printed = subprocess.run([TESTS / "bench/run.sh", binaries, "--ours", "--quick", "--pairs", "1", "--seconds", "0.1", "--json", file,
+                                  "--only", f"^({'|'.join(titles)})$", *options],
+                                 env={**os.environ, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE, text=True, check=False)
+        print(printed.stdout)
+        checks.equal("the benchmark succeeds", printed.returncode, 0)
+        checks.equal("it leaves no files or mounts", list(scratch.iterdir()), [])
+        return json.loads(file.read_text()), "The rows on the slow disk are skipped" not in printed.stdout
+
+
+def check_baseline(checks, binaries):
+    results, has_slow_disk = run_rows(checks, binaries, [LIMITED, REGISTRY], "--baseline", binaries)
+    judged = [goal["goal"] for goal in results["goals"] if goal["holds"] is not None]
+    checks.check("the registry is compared with the baseline", f"{REGISTRY}: start, s, to before" in judged, judged)
+    if has_slow_disk:
+        checks.check("and so are the brokers", f"{LIMITED}: rate, to before" in judged, judged)
+
+
+def check_bandwidth(checks, program):
+    with slow_disk(program, 64, bytes_per_second=8 << 20) as disk, open(disk.folder / "file", "wb", buffering=0) as file:
+        began = time.monotonic()
+        file.write(bytes(4 << 20))
+        os.fsync(file.fileno())
+        checks.check("4 MiB take at least half a second at 8 MiB/s", time.monotonic() - began >= 0.5)
+
+
+def check_rows(checks, binaries):
+    results, has_slow_disk = run_rows(checks, binaries, [FIXED_RATE, SLOW_DISK])
     (fixed,) = results["rows"][FIXED_RATE]["Millrace"]
     checks.check("the client keeps to the fixed rate", 0 < fixed["msg/s"] <= 1020, fixed)
     checks.equal("only the goal that these rows measure has a verdict",
                  [goal["goal"] for goal in results["goals"] if goal["holds"] is not None],
                  ["a broker's memory, the highest of all rows, MiB"])
-    if "The rows on the slow disk are skipped" in printed.stdout:
+    if not has_slow_disk:
         report_unchecked("the slow disk, which cannot be mounted here")
         return
     (slow,) = results["rows"][SLOW_DISK]["Millrace"]
     checks.check("a write and an acknowledgement wait for the slow disk", min(slow["one write of the disk, ms"], slow["p50 ms"]) >= 1, slow)
     checks.check("the device counts at least the bytes that were produced", slow["device bytes per byte"] >= 1, slow)
+    check_bandwidth(checks, binaries.parent / "tests/slow_disk")
 
 
 def main():
     binaries, checks = pathlib.Path(sys.argv[1]).absolute(), Checks("bench_rows")
     check_client(checks, binaries.parent / "tests/produce_load")
     check_proxy(checks)
-    with tempfile.TemporaryDirectory(prefix="bench-rows-") as folder:
-        check_rows(checks, binaries, pathlib.Path(folder))
+    check_rows(checks, binaries)
+    check_baseline(checks, binaries)
     return checks.exit_code()
 
 
