@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t kBulkLogsMin = 4;
 constexpr std::size_t kBulkLogsMax = 32;
 // The appends that have piled up during one short stall do not reach it.
-constexpr int kBulkScore = 256;
+constexpr int kBulkScore = 24;
 
 }  // namespace
 

@@ -1,4 +1,4 @@
-// Decides whether full batches of ordinary size bypass the journal. Pure.
+// Decides whether the full batches of one log bypass the journal. Pure.
 //
 // The journal writes each byte twice. A sync of a segment writes about two more blocks, and a commit
 // of the file system. It is cheaper if it covers several batches and shares its commit with other

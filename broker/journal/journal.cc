@@ -80,8 +80,8 @@ void Journal::appended(const LogPtr& log, const Stretch& stretch, std::vector<Sh
     if (bytes * kFullBatchParts >= batches * x_bypass_bytes) {
         const bool was_waiting = std::exchange(log->x_bulk_end, stretch.end_offset).has_value();
         x_bulk_logs += was_waiting ? 0 : 1;
-        x_bulk.add(x_bulk_logs, was_waiting || batches > 1);
-        may_stage &= !x_bulk.bypasses();
+        log->x_bulk.add(x_bulk_logs, was_waiting || batches > 1);
+        may_stage &= !log->x_bulk.bypasses();
     }
     log->x_member.append(stretch, std::move(pieces), may_stage ? x_bypass_bytes : 0);
     update(log);
@@ -93,7 +93,8 @@ bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
 }
 
 bool Journal::expects_more(const Log& log) const {
-    return log.x_bulk_end && x_bulk.bypasses() && log.x_member.bytes_since_sync() < x_bypass_bytes;
+    return log.x_bulk_end && log.x_bulk.bypasses() &&
+           log.x_member.bytes_since_sync() < x_bypass_bytes;
 }
 
 void Journal::end_bulk(Log& log, std::int64_t durable_end) {
@@ -106,7 +107,7 @@ void Journal::end_bulk(Log& log, std::int64_t durable_end) {
 void Journal::sync_began(const LogPtr& log, const ActiveSegment& segment, std::int64_t end_offset) {
     const auto awaited_bytes = log->x_member.begin_sync(segment, end_offset);
     const bool is_small = awaited_bytes.value_or(0) > 0 && *awaited_bytes < x_bypass_bytes &&
-                          !(log->x_bulk_end && x_bulk.bypasses());
+                          !(log->x_bulk_end && log->x_bulk.bypasses());
     log->x_small_sync_begun = is_small ? std::optional(x_loop.now()) : std::nullopt;
     update(log);
 }

@@ -46,6 +46,7 @@ class Journal {
         std::size_t x_counted_bytes = 0;  // its part of Journal::x_staged_bytes
         std::optional<std::uint64_t> x_listed_pin;
         Instant x_pinned_at{};
+        BulkLoad x_bulk;
         std::optional<std::int64_t> x_bulk_end;  // of full batches that are not durable yet
         std::optional<Instant> x_small_sync_begun;
         bool x_is_waiting = false;
@@ -133,7 +134,6 @@ class Journal {
     std::map<std::pair<std::uint64_t, std::uint64_t>, LogPtr> x_pins;
     std::uint64_t x_log_count = 0;
     std::size_t x_staged_bytes = 0;
-    BulkLoad x_bulk;
     std::size_t x_bulk_logs = 0;  // those with a Log::x_bulk_end
     // The value of Figures::written_bytes from which the next sync of a spread checkpoint is due.
     std::uint64_t x_next_sync_at = 0;

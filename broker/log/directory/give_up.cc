@@ -73,7 +73,9 @@ class GiveUp {
             return fail(Errc::not_found, x_path + " is not a segment of this log. Name the file " +
                                              "that the broker or 'millrace verify' has reported");
         }
-        x_end = std::max(TRY(checkpoint(kRecoveryPointFile)), TRY(checkpoint(kHighWatermarkFile)));
+        const std::int64_t recovery_point = TRY(checkpoint(kRecoveryPointFile));
+        x_epochs_end = facts.was_closed ? INT64_MAX : recovery_point;
+        x_end = std::max(recovery_point, TRY(checkpoint(kHighWatermarkFile)));
         if (const auto next = x_list.sizes.upper_bound(x_order.base_offset);
             next != x_list.sizes.end()) {
             x_end = x_limit = std::min(x_limit, next->first);
@@ -82,6 +84,19 @@ class GiveUp {
             x_epochs = decode_leader_epochs(as_text(*text)).value_or(LeaderEpochs());
         }
         return {};
+    }
+
+    // After a crash, only the batches tell the epochs from the recovery point on.
+    Result<std::optional<BatchHeader>> next_intact(BatchCursor& cursor) {
+        static const LeaderEpochs kUnknown;
+        const bool is_known = x_next_offset < x_epochs_end;
+        cursor.expect_epochs(is_known ? x_epochs : kUnknown);
+        const auto header = TRY(cursor.next_intact());
+        if (header && header->base_offset >= x_epochs_end &&
+            header->leader_epoch != x_epochs.epoch_at(header->base_offset)) {
+            x_epochs.assign(header->leader_epoch, header->base_offset);
+        }
+        return header;
     }
 
     Status copy_intact_batches() {
@@ -93,9 +108,8 @@ class GiveUp {
         for (std::optional<std::uint64_t> position = 0; position;) {
             BatchCursor cursor(file, *position, size);
             cursor.expect_offsets(x_next_offset, x_limit);
-            cursor.expect_epochs(x_epochs);
             cursor.verify_checksums();
-            while (const auto header = TRY(cursor.next_intact())) {
+            while (const auto header = TRY(next_intact(cursor))) {
                 // A compressed message of the old formats bears the offset of the last one in it.
                 if (position > 0U && position == cursor.batch_position() && header->magic >= 2) {
                     TRY(fill_up_to(header->base_offset));
@@ -166,6 +180,7 @@ class GiveUp {
     const std::string x_path = path_of(segment_file_name(x_order.base_offset, kLogSuffix));
     SegmentList x_list;
     LeaderEpochs x_epochs;
+    std::int64_t x_epochs_end = 0;
     bool x_exists = false;
     std::int64_t x_end = 0;  // the segment has reached this offset
     std::int64_t x_limit = offset_limit_of(x_order.base_offset);

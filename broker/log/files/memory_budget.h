@@ -14,6 +14,7 @@ class MemoryBudget {
     // take the memory of the others.
     static constexpr std::size_t kCopiedBytesMax = std::size_t{16} << 20;
     static constexpr std::size_t kUnwrittenBytesMax = std::size_t{24} << 20;
+    static constexpr std::size_t kShares = 16;  // of the memory that is free for unwritten bytes
 
     explicit MemoryBudget(std::size_t directories = 1) : x_directories(directories) {}
 
@@ -29,7 +30,7 @@ class MemoryBudget {
     bool is_backlogged() const { return x_unwritten * x_directories >= kUnwrittenBytesMax; }
     // Whether a log with so many unwritten bytes must leave the rest of the memory to others.
     bool is_whole_share(std::size_t bytes) const {
-        return (x_unwritten + 16 * bytes) * x_directories >= kUnwrittenBytesMax;
+        return (x_unwritten + kShares * bytes) * x_directories >= kUnwrittenBytesMax;
     }
 
  private:

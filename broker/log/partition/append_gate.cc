@@ -38,7 +38,10 @@ bool AppendGate::is_backlogged() const {
 
 bool AppendGate::has_used_its_share() const {
     const std::size_t own = x_log.queue()->progress().unwritten_bytes;
-    return own >= FileQueue::kGatheredBytesMax && !space()->is_stalled() &&
+    // On a full disk other topics take no records, but go on fetching to learn the log start.
+    const bool may_grow =
+        !space()->is_stalled() || kafka::is_internal_topic(x_log.partition().topic);
+    return own >= FileQueue::kGatheredBytesMax && may_grow &&
            x_log.context().writer.budget()->is_whole_share(own);
 }
 

@@ -254,14 +254,17 @@ void Durability::wait_for_descriptors(const Error& error) {
 }
 
 // A sync that is wanted writes too, so the queue gets a job of its own only if somebody waits for
-// the write alone, or if a leader would hold up all producers with the memory behind a slow sync.
+// the write alone, or if the memory behind a slow sync would hold up the other logs.
 void Durability::start_write() {
     const bool is_awaited = std::exchange(x_is_write_wanted, false);
     FileQueue& queue = *x_home.queue();
     const FileQueue::Progress progress = queue.progress();
     FileWriter& writer = x_home.context().writer;
-    const bool is_piling_up = x_is_sync_running && !x_is_following &&
-                              writer.budget()->is_whole_share(progress.unwritten_bytes);
+    // A follower stops fetching at its share, but many of them can still take half of the memory.
+    const std::size_t counted = x_is_following
+                                    ? writer.budget()->unwritten() / MemoryBudget::kShares
+                                    : progress.unwritten_bytes;
+    const bool is_piling_up = x_is_sync_running && writer.budget()->is_whole_share(counted);
     if ((!is_awaited && !is_piling_up && x_is_sync_wanted) || progress.is_idle()) {
         return;
     }
