@@ -1,4 +1,5 @@
 // Which writes and syncs a load costs a log directory with a journal.
+#include "broker/log/directory/give_up.h"
 #include "broker/log/format/checkpoints.h"
 #include "tests/unit/broker/log/fixture.h"
 
@@ -149,6 +150,24 @@ TEST_CASE("A log that was never closed gets its last epochs also in a clean dire
     REQUIRE(world.open({}, {.clean = true})->epochs().latest() == 1);
 }
 
+TEST_CASE("Records that are given up after a kill keep the epoch that the file lacks", "[costs]") {
+    Costs world(1, false);
+    world.round();
+    world.epoch = GENERATE(1, 1000);
+    world.round(2);
+    world.log().set_high_watermark(3);
+    REQUIRE(world.directory->write_checkpoints());
+    world.directory.reset();
+    const std::string path = "/logs/t-0/00000000000000000000.log";
+    Bytes bytes = world.files.contents(path);
+    bytes.resize(bytes.size() / 3 * 2);
+    world.files.put(path, bytes);
+    REQUIRE(give_up_records(world.files, {"/logs", "t-0", 0}));
+    world.start();
+    REQUIRE(world.log().log_end_offset() == 3);
+    REQUIRE(world.log().epochs().entries() == std::vector<EpochStart>{{0, 0}, {world.epoch, 1}});
+}
+
 TEST_CASE("Full batches are written once where they queue up in a few logs", "[costs]") {
     const auto [logs, requests, bytes, is_journaled] =
         GENERATE(table<int, int, std::size_t, bool>({{12, 3, kFullBatchBytes, false},
@@ -163,6 +182,9 @@ TEST_CASE("Full batches are written once where they queue up in a few logs", "[c
     const std::uint64_t before = world.directory->journal_figures().appends;
     world.round(requests, bytes);
     REQUIRE((world.directory->journal_figures().appends > before) == is_journaled);
+    world.produce(logs, kFullBatchBytes);  // a lone batch of another log
+    world.settle();
+    REQUIRE(world.log(logs).durability().is_journaled());
     const std::int64_t end = world.log().log_end_offset();
     world.lose_power();
     REQUIRE(world.log().log_end_offset() == end);
@@ -220,6 +242,30 @@ TEST_CASE("A leader with a hung sync does not take the memory of other producers
         world.settle();
     }
     REQUIRE_FALSE(world.log(1).gate().is_backlogged());
+}
+
+TEST_CASE("Followers with hung syncs do not take the memory of other logs", "[costs]") {
+    Costs world(12, false);
+    world.options.directories = 24;
+    world.lose_power();
+    world.disk.hold(world.directory->threads().syncs);
+    for (int i = 0; i < 12; ++i) {
+        world.produce(i);
+        world.settle();
+        REQUIRE(
+            world.log(i).append_as_follower(make_batch({.value_bytes = 100'000}, {}, 1), 0).ok());
+        world.log(i).durability().make_durable_soon();
+        world.settle();
+    }
+    REQUIRE_FALSE(world.log(12).gate().is_backlogged());
+}
+
+TEST_CASE("On a full disk, a follower of an internal topic stops at its share", "[costs]") {
+    Costs world(1, false);
+    PartitionLog& log = **world.directory->create(partition_of("__consumer_offsets"), std::nullopt);
+    REQUIRE(log.append_as_follower(make_batch({.value_bytes = 2 << 20}), 0).ok());
+    REQUIRE(log.gate().space()->note_stall());
+    REQUIRE(log.gate().has_used_its_share());
 }
 
 }  // namespace disk_costs_test
