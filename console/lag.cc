@@ -32,9 +32,8 @@ bool has_stood_still(const Position& position, std::int64_t earlier_end, Duratio
         return true;
     }
     // Consumers also commit offsets that have not changed, so a recent commit proves no progress.
-    const bool may_repeat = age < to_millis(kWatchTime - 1s);
-    result.is_suspect |= may_repeat && result.waited < kWatchTime;
-    return may_repeat && result.waited >= kWatchTime;
+    result.is_suspect |= result.waited < kWatchTime;
+    return result.waited >= kWatchTime;
 }
 
 bool has_grown(const Position& position, const Partition& log, WallTime now) {

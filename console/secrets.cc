@@ -101,6 +101,19 @@ bool has_url_password(std::string_view text) {
     return false;
 }
 
+// Whether the text has a secret that its form gives away, such as a JWT or a signed URL.
+bool has_secret_form(std::string_view text) {
+    constexpr std::array kMarks{"Bearer ", "eyJhbGci", "?sig=", "&sig=", "Signature="};
+    return has_url_password(text) ||
+           std::ranges::any_of(kMarks, [text](const char* mark) { return text.contains(mark); });
+}
+
+// The date and time with which a line of a log begins.
+std::string_view leading_time(std::string_view line) {
+    const std::string_view start = line.substr(0, line.find_first_not_of("0123456789-:.,+TZ[] "));
+    return std::ranges::count(start, ':') >= 2 ? start : "";
+}
+
 // A key cannot be replaced, so an object with a secret in one of its keys is hidden as a whole.
 bool is_hidden_whole(const json& value) {
     if (!value.is_object()) {
@@ -180,7 +193,7 @@ bool embeds_secret(std::string_view value) {
         has_separator && value.substr(separator).starts_with("://") &&
         value.find_first_of("/?=; \n", separator + 3) == std::string_view::npos;
     const bool assigns = has_separator && !is_endpoint;
-    return has_url_password(value) || (assigns && names_secret(value));
+    return has_secret_form(value) || (assigns && names_secret(value));
 }
 
 std::optional<std::string> screen_znode(std::string_view path, std::string_view data) {
@@ -219,10 +232,12 @@ std::string screen_lines(std::string_view text) {
         }
         is_in_key |= line.contains("-----BEGIN");
         const bool is_hidden =
-            is_in_key || is_continued || names_secret(line) || has_url_password(line);
+            is_in_key || is_continued || names_secret(line) || has_secret_form(line);
+        shown += is_hidden && !is_continued ? leading_time(line) : "";
         shown.append(is_hidden ? kHidden : line).push_back('\n');
         is_in_key &= !line.contains("-----END");
-        is_continued = is_hidden && trim_text(line, " \r").ends_with('\\');
+        const std::string_view bare = trim_text(line, " \r");
+        is_continued = is_hidden && bare.find_last_of("\\:=") + 1 == bare.size();
     }
     return shown;
 }

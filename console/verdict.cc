@@ -170,10 +170,11 @@ void add_groups(const ClusterState& state, Problems& found) {
             ++unnamed;
         } else {
             found.push_back({false, "groups", explain_lag(state, id, lag), id});
-            advise(found, lag.worst.hindrance == Hindrance::open_transaction
-                              ? "Find its producer with: millrace kafka-transactions list"
-                              : "Check its consumers and offsets with: millrace groups describe " +
-                                    (shown_name(id) == id ? id : "GROUP"));
+            advise(found,
+                   lag.worst.hindrance == Hindrance::open_transaction
+                       ? "Wait for its timeout, or find its producer with kafka-transactions.sh."
+                       : "Check its consumers and offsets with: millrace groups describe " +
+                             (shown_name(id) == id ? id : "GROUP"));
         }
     }
     if (unnamed > 0) {

@@ -1,4 +1,4 @@
-// millrace status and millrace down, and what they share with up.
+// millrace down, and what it shares with up, dev and status.
 
 #include "cli/kube/local_mode.h"
 #include <fmt/format.h>

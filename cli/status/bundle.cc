@@ -127,7 +127,7 @@ class Bundle {
                 }
             }
         }
-        if (x_files.contains("logs/operator.log")) {
+        if (fs::exists(directory + "/operator.log", error)) {
             nlohmann::ordered_json unused;
             const auto status = read_local_status(directory, unused);
             add("resources.txt", status ? status->text : status.error().message);
@@ -152,7 +152,7 @@ class Bundle {
         add_view("topics.jsonl", console::show_topics);
         add_view("partitions.jsonl", console::show_partitions);
         add_view("backup.jsonl", console::show_backup);
-        for (const auto& [id, group] : state.groups) {
+        for (const std::string& id : key_vector(state.groups)) {
             add_view("groups.jsonl", console::show_group, {{"id", id}});
         }
         std::set<std::string> gaps;
@@ -185,6 +185,10 @@ class Bundle {
 
     Result<int> write(const std::string& path) {
         const bool is_empty = x_files.empty();
+        if (std::ranges::none_of(x_files,
+                                 [](auto& file) { return file.first.starts_with("logs/"); })) {
+            x_missing.emplace_back("logs: add those of the servers with --log");
+        }
         const std::string missing = fmt::format("{}", fmt::join(x_missing, "\n"));
         add("missing.txt", missing);
         add("version.txt", fmt::format("{}\n{}", runtime::version_line("millrace"),
@@ -244,7 +248,7 @@ class Bundle {
                           {{"broker", std::to_string(id)}});
             }
         }
-        for (const auto& [name, topic] : cluster.state().topics) {
+        for (const std::string& name : key_vector(cluster.state().topics)) {
             if (!add_pages(cluster, "topic-settings.jsonl", settings, {{"topic", name}})) {
                 break;  // each of the others might wait for the same timeout
             }
@@ -337,9 +341,17 @@ Result<int> support_bundle(const Invocation& invocation) {
     if (options->has("bootstrap-server") || !place->directory.empty()) {
         const auto cluster = Inspection::open(*place, *options);
         cluster ? bundle.add_cluster(**cluster) : bundle.add("status.json", fail(cluster.error()));
+    } else {
+        bundle.add("status.json",
+                   fail(Errc::not_found,
+                        "to ask the brokers too, give `millrace bundle` --bootstrap-server"));
     }
     if (!place->directory.empty()) {
         bundle.add_directory(place->directory);
+        // A `dev` that has crashed is no longer found, but its logs matter most.
+        if (!place->is_of_up && !dev_address(place->directory)) {
+            bundle.add_directory(kDevDirectory);
+        }
     }
     if (options->has("kubernetes") || options->has("namespace") || options->has("context") ||
         options->has("kubeconfig")) {

@@ -21,6 +21,7 @@ using console::ClusterState;
 using nlohmann::json;
 
 constexpr std::size_t kBrokerRowsMax = 12;
+constexpr std::size_t kProblemsShownMax = 12;
 
 json view_of(StateView view, const ClusterState& state, console::Call::Query query = {}) {
     json answer;
@@ -125,9 +126,13 @@ json overview_of(const ClusterState& state) {
 
 std::string Findings::text(const ClusterState& state) const {
     std::string remarks;
-    for (const console::Problem& problem : problems) {
+    const std::size_t shown = std::min(problems.size(), kProblemsShownMax);
+    for (const console::Problem& problem : std::span(problems).first(shown)) {
         remarks += labeled(problem.is_critical ? "Critical" : "Warning", problem.message) +
                    labeled("  Cause", problem.cause) + labeled("  Next", problem.next);
+    }
+    if (shown < problems.size()) {
+        remarks += labeled("...", fmt::format("--json lists all {} problems.", problems.size()));
     }
     for (const std::string& sentence : unknown) {
         remarks += labeled("Unknown", sentence);

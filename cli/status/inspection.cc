@@ -27,6 +27,18 @@ constexpr Duration kSamplePause = 300ms;
 // A new topic or coordinator leaves gaps for a moment.
 constexpr int kSamplesWithGapsMax = 3;
 
+std::string typed_selector(const Options& options) {
+    std::string selector;
+    for (const std::string name : {"profile", "bootstrap-server", "command-config"}) {
+        const std::string value = options.text_or(name, "");
+        const bool is_typed =
+            name == "bootstrap-server" ? options.cluster_origin().empty() : !is_profile_file(value);
+        selector +=
+            is_typed && !value.empty() ? fmt::format(" --{} {}", name, shown_path(value)) : "";
+    }
+    return selector;
+}
+
 }  // namespace
 
 Result<ClusterPlace> ClusterPlace::of(const Options& options) {
@@ -39,19 +51,27 @@ Result<ClusterPlace> ClusterPlace::of(const Options& options) {
         return fail(Errc::invalid_argument,
                     "--dir names the cluster, so leave out --bootstrap-server");
     }
-    if (!options.has("dir") && options.cluster_origin() != kDefaultCluster) {
+    // A variable ranks above the current profile.
+    const bool has_home = !from_environment("MILLRACE_HOME").empty();
+    const std::string& origin = options.cluster_origin();
+    if (!options.has("dir") && origin != kDefaultCluster &&
+        !(has_home && origin.starts_with("the profile") && !options.has("profile"))) {
+        place.selector = typed_selector(options);
         return place;
     }
     place.directory = TRY(running_directory(options));
     if (const auto address = dev_address(place.directory)) {
         place.bootstrap = *address;
         place.name = fmt::format("{} (millrace dev in {})", *address, shown_path(place.directory));
-    } else if (options.has("dir") || !from_environment("MILLRACE_HOME").empty() ||
-               operator_pid(place.directory) != 0 || !orphans(place.directory).empty()) {
+    } else if (options.has("dir") || has_home || operator_pid(place.directory) != 0 ||
+               !orphans(place.directory).empty()) {
         nlohmann::ordered_json unused;
         place.is_of_up = true;
         place.name = place.bootstrap =
             read_local_status(place.directory, unused).value_or(LocalStatus()).bootstrap;
+    }
+    if (place.bootstrap != options.text("bootstrap-server")) {
+        place.selector = " --bootstrap-server " + place.bootstrap;
     }
     return place;
 }
@@ -70,7 +90,10 @@ Result<std::unique_ptr<Inspection>> Inspection::open(const ClusterPlace& place,
                 place.directory));
     }
     const auto bootstrap = TRY(parse_bootstrap(place.bootstrap));
-    const PropertySources sources = TRY(cluster_properties(options));
+    PropertySources sources = TRY(cluster_properties(options));
+    if (!place.directory.empty() && is_profile_file(sources.file)) {
+        sources.file.clear();  // it has the login for another cluster
+    }
     const Config properties = TRY(client_properties(ClientKind::admin, sources));
     return std::make_unique<Inspection>(place, bootstrap, TRY(cluster_options(properties)));
 }
@@ -124,6 +147,12 @@ Status Inspection::sample() {
         x_sampler.with_state(call, [call](const auto&) { call->answer({}); });
     };
     TRY(ask(route, {}, x_place.patience));
+    // Apache Kafka has no hold on retention, which is the one setting that is read of a broker.
+    for (auto& [id, broker] : state().brokers) {
+        if (x_link.lacks_links() && broker.settings_trouble.lacks_right) {
+            broker.settings_trouble = {};
+        }
+    }
     return {};
 }
 
@@ -277,6 +306,16 @@ Findings Inspection::examine() {
     if (!state().brokers.empty() && x_link.lacks_links()) {
         found.notes.emplace_back(
             "This is Apache Kafka or an early release of Millrace. It cannot tell of links, backups, events or the times of commits.");
+    }
+    if (!x_place.directory.empty() && !x_place.is_of_up && !x_place.selector.empty()) {
+        found.notes.push_back("Other commands reach this cluster with" + x_place.selector);
+    }
+    std::ptrdiff_t critical = 0;
+    for (console::Problem& problem : std::exchange(found.problems, {})) {
+        problem.next += problem.next.contains(": millrace ") ? x_place.selector : "";
+        found.problems.insert(
+            problem.is_critical ? found.problems.begin() + critical++ : found.problems.end(),
+            problem);
     }
     return found;
 }

@@ -24,6 +24,7 @@ struct ClusterPlace {
     std::string bootstrap;  // empty if there is none to ask
     std::string name;
     std::string directory{};  // empty if a cluster is named
+    std::string selector{};   // the options that lead other commands to it, if they need any
     bool is_of_up = false;
     Duration patience{};
     std::vector<runtime::Endpoint> ensemble{};

@@ -73,6 +73,8 @@ Result<int> print_status(const ClusterPlace& place, const Options& options, bool
         shown.text += (shown.text.empty() ? "" : "\n") + found.text(state);
         shown.is_ready &= found.is_healthy();
         document.update(nlohmann::ordered_json(found.document(state)));
+    } else if (!names_directory && shown.is_ready) {
+        shown.text += "\nNo broker was asked. For that, give --bootstrap-server or --profile.\n";
     }
     fmt::print(
         "{}", as_json ? document.dump(2, ' ', true, nlohmann::json::error_handler_t::replace) + "\n"
@@ -116,6 +118,7 @@ Result<int> print_events(Inspection& inspection, const Options& options, std::in
             return fail(Errc::unsupported, "no broker has told its events; read the brokers' logs");
         }
         if (!options.has("follow")) {
+            fmt::print(stderr, "{}", events.empty() ? "No event matches.\n" : "");
             return exit_ok;
         }
         inspection.runner().run_until([] { return false; }, kFollowPause);

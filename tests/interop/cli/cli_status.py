@@ -30,7 +30,10 @@ ssl.key.password = {MARK}
 the value {MARK} is wrong for AWS_SECRET_ACCESS_KEY
 sasl.jaas.config=Module required \\
   user_ann="{MARK}";
-Authorization: Bearer {MARK}
+sent Bearer {MARK}
+GET https://store/a?sig={MARK}
+password:
+  {MARK}
 basic.auth.user.info=ann:{MARK}
 -Dzookeeper.DigestAuthenticationProvider.superDigest=super:{MARK}
 {{"level":"error","message":"cannot reach https://ann:{MARK}@store"}}
@@ -95,13 +98,13 @@ class Status(unittest.TestCase):
         self.millrace("topics", "create", "first", "-b", "localhost:9099")
         _, followed = self.start("events", "-f", until="topic first")
         self.assertEqual(json.loads(self.millrace("events", "-t", "first", "-n", "1", "--since", "1h", "--json"))["topic"], "first")
-        self.assertEqual(self.millrace("events", "--since", "2100-01-01"), "")
+        self.assertEqual(self.millrace("events", "--since", "2100-01-01"), "No event matches.\n")
         secrets = re.findall(r"secret=(\w+)", (self.folder / "millrace-dev/server.properties").read_text())
         self.assertEqual(len(secrets), 2)
         self.assertIn("topic first", self.bundle("bundle", secrets=secrets)["logs/kafka.log"])
         self.millrace("down")
         self.assertEqual(dev.wait(PATIENCE), 0)
-        self.assertIn("logs/kafka.log", self.bundle("bundle", "--dir", "millrace-dev"))
+        self.assertIn("logs/kafka.log", self.bundle("bundle"))
         self.start("dev", "--port", "9099", until="Ctrl-C ends")
         self.millrace("topics", "create", "second", "-b", "localhost:9099")
         eventually(lambda: "topic second" in followed(), 2 * PATIENCE, what="events are followed across a restart")
@@ -139,7 +142,11 @@ class Status(unittest.TestCase):
         self.millrace(*allow, "--operation", "DescribeConfigs", "--cluster")
         self.assertIn("Describe on all topics", self.millrace("status", *login("bob"), status=1))
         self.millrace(*allow, "--topic", "*", "--group", "*")
-        self.millrace("status", *login("bob"))
+        self.millrace("profile", "create", "prod", *login("bob"))
+        self.millrace("profile", "use", "prod")
+        self.millrace("status")
+        self.environment["MILLRACE_HOME"] = "elsewhere"
+        self.assertIn("Nothing runs in", self.millrace("status", status=1))
 
     def test_no_secret_and_no_record(self):
         cluster, login = self.secured()

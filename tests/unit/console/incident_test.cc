@@ -142,7 +142,7 @@ TEST_CASE_METHOD(Cluster, "The times of commits and records show a stall at the 
         group().members = {{.assignment = {{"t", {0}}}}};
         REQUIRE(look(0s, 0, kNow - 90'000) == Hindrance::no_progress);
         REQUIRE(look(0s, 0, kNow - 50'000) == Hindrance::none);
-        REQUIRE_FALSE(is_undecided(state));
+        REQUIRE(is_undecided(state));
         const bool knows_time = GENERATE(true, false);
         REQUIRE(look(0s, 0, knows_time ? kNow : kUnknown) == Hindrance::none);
         REQUIRE(is_undecided(state));
