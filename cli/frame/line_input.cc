@@ -87,7 +87,7 @@ void LineInput::read_pieces() {
             return;
         }
         const std::string_view piece(x_buffer.get(), static_cast<std::size_t>(count));
-        if (Status taken = x_may_be_utf16 ? take_utf16(piece) : take(piece); !taken) {
+        if (Status taken = x_style == LineStyle::saved ? take_utf16(piece) : take(piece); !taken) {
             end(std::move(taken));
             return;
         }
@@ -99,7 +99,7 @@ Status LineInput::take_utf16(std::string_view piece) {
     x_utf16 += piece;
     const bool is_big_endian = x_utf16.starts_with("\xfe\xff");
     if (!is_big_endian && !x_utf16.starts_with("\xff\xfe")) {
-        x_may_be_utf16 = false;
+        x_style = LineStyle::java;
         return take(piece);
     }
     std::size_t whole = x_utf16.size() / 2 * 2;
@@ -118,8 +118,9 @@ Status LineInput::take(std::string_view piece) {
             piece.remove_prefix(1);
             continue;
         }
-        const auto stop =
-            std::ranges::find_if(piece, [](char c) { return c == '\n' || c == '\r'; });
+        const auto stop = std::ranges::find_if(piece, [this](char c) {
+            return c == '\n' || (c == '\r' && x_style != LineStyle::bytes);
+        });
         const std::string_view part(piece.begin(), stop);
         if (stop == piece.end() || !x_rest.empty()) {
             if (x_rest.size() + part.size() > kLineBytesMax) {
@@ -133,11 +134,9 @@ Status LineInput::take(std::string_view piece) {
         }
         x_after_return = *stop == '\r';
         piece.remove_prefix(part.size() + 1);
-        if (x_rest.empty()) {
-            x_on_line(part);
-        } else {
-            x_on_line(std::exchange(x_rest, {}));
-        }
+        const std::string_view line = x_rest.empty() ? part : x_rest;
+        x_on_line(line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0)));
+        x_rest.clear();
     }
     return {};
 }

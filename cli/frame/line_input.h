@@ -15,14 +15,19 @@ namespace millrace::cli {
 // Whether a read of standard input would return at once.
 bool is_input_readable();
 
+enum class LineStyle {
+    java,
+    saved,  // UTF-16 with a byte order mark is passed on as UTF-8
+    bytes,  // a "\r" without a "\n" is a part of its line
+};
+
 class LineInput final : private runtime::Watched {
  public:
     // A longer line ends the input with too_large.
     static constexpr std::size_t kLineBytesMax = 64 << 20;
 
-    // With `converts_utf16`, input that begins with its byte order mark is passed on as UTF-8.
-    explicit LineInput(runtime::EpollLoop& loop, bool converts_utf16 = false)
-        : x_loop(loop), x_may_be_utf16(converts_utf16) {}
+    explicit LineInput(runtime::EpollLoop& loop, LineStyle style = LineStyle::java)
+        : x_loop(loop), x_style(style) {}
     ~LineInput() override;
     LineInput(const LineInput&) = delete;
     LineInput& operator=(const LineInput&) = delete;
@@ -44,7 +49,7 @@ class LineInput final : private runtime::Watched {
     void end(Status why);
 
     runtime::EpollLoop& x_loop;
-    bool x_may_be_utf16;
+    LineStyle x_style;
     std::string x_utf16;  // the byte order mark, and the bytes of an incomplete character
     std::function<void(std::string_view)> x_on_line;
     std::function<void(Status)> x_on_end;

@@ -35,7 +35,10 @@ constexpr std::array kConsumeOptions{
     lettered('c', other_spelling("max-messages", "num")),
     lettered('p', {"partitions", "number,...", "Read only these partitions.", true}),
     other_spelling("partition", "partitions"),
-    lettered('g', {"group", "group", "Join this group, and commit what was printed."}),
+    lettered(
+        'g',
+        {"group", "group",
+         "Join this group, and commit what is read, even if a filter leaves it out. Its committed offsets override --offset."}),
     lettered('G', other_spelling("group-id", "group")),
     Option{
         "filter", "condition",
@@ -152,7 +155,7 @@ Result<ConsumeChoices> consume_choices(const Options& options) {
     choices.text = lower_case(options.text_or("grep", ""));
     if (const auto filter = options.text("filter")) {
         if (choices.text.empty() && filter->find_first_of(" =<>!(") == std::string::npos &&
-            !filter->starts_with("value.")) {
+            (!filter->contains('.') || !console::parse_field_filter(*filter + " exists"))) {
             choices.text = lower_case(*filter);
         } else {
             choices.filter = TRY(with_context("--filter", console::parse_field_filter(*filter)));
@@ -209,6 +212,9 @@ Result<ConsumerPlan> plan_consume(const Options& options, const Config& properti
     AdminSession session(plan.bootstrap, plan.cluster);
     TRY(require_listener(session.runner(), options));
     TRY(locate_range(session, TRY(chosen_partitions(session, choices)), choices.range, plan));
+    if (plan.ends && !plan.group) {
+        plan.fetch.reset = kafka::OffsetReset::none;  // a copy must not have a hole
+    }
     if (choices.topics.size() == 1) {
         plan.topic = *choices.topics.begin();
     } else {
@@ -281,6 +287,12 @@ class Consumption final : public RecordOutput {
         return match == console::Match::yes
                    ? print({at.topic, at.partition.value(), record, meaning, nullptr})
                    : Status();
+    }
+
+    void on_reset(const kafka::TopicPartition& at, std::int64_t position) override {
+        fmt::print(stderr,
+                   "WARNING: {} no longer has offset {}, so records are skipped or repeated.\n",
+                   at.to_string(), position);
     }
 
  private:

@@ -125,7 +125,9 @@ ConsumerRun::ConsumerRun(EventRunner& runner, ConsumerPlan plan, ConsumerListene
                          return take(partition, timestamp_type, record);
                      },
                  .on_failure = [this](const Error& error) { finish(fail(error)); },
-                 .on_end = [this] { finish({}); }}) {
+                 .on_end = [this] { finish({}); },
+                 .on_reset = [this](const auto& at,
+                                    auto position) { x_listener.on_reset(at, position); }}) {
     if (x_plan.ends) {
         x_fetcher.stop_at(*x_plan.ends, x_plan.cluster.connection.request_timeout);
     }
@@ -141,6 +143,11 @@ void ConsumerRun::make_member() {
         .on_assigned =
             [this](const kafka::PartitionFetcher::Starts& starts) {
                 x_listener.on_assigned(starts);
+                if (x_plan.ends && starts.empty() && x_member->partitions().empty()) {
+                    fmt::print(
+                        stderr,
+                        "Other members of the group have all partitions; waiting for one.\n");
+                }
                 x_fetcher.add(starts);
             },
         .on_revoked =

@@ -67,6 +67,7 @@ class ConsumerListener {
     // meanwhile, and on_records_end is repeated. Never true in a share group.
     virtual bool has_backlog() const { return false; }
     virtual void on_assigned(const kafka::PartitionFetcher::Starts&) {}
+    virtual void on_reset(const kafka::TopicPartition&, std::int64_t /*position*/) {}
     virtual void on_revoked(const std::set<kafka::TopicPartition>&) {}
     virtual void on_committed(const kafka::PartitionFetcher::Positions&, const Status&) {}
 };

@@ -112,7 +112,7 @@ class Production {
         }
         const int code = x_run.send_lines(
             [this](std::string_view line, std::uint64_t number) { return take(line, number); },
-            x_choices.is_json || x_encoder != nullptr);
+            x_choices.is_json || x_encoder != nullptr ? LineStyle::saved : LineStyle::bytes);
         if (!is_quiet) {
             print_now(x_choices.is_json ? ObjectText()
                                                   .text("topic", x_choices.topic)

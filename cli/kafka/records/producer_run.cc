@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "cli/frame/command.h"
-#include "cli/frame/line_input.h"
 
 namespace millrace::cli {
 namespace {
@@ -154,8 +153,8 @@ std::int64_t ProducerRun::send(const Pace& pace, const std::function<void(std::i
 }
 
 int ProducerRun::send_lines(const std::function<Status(std::string_view, std::uint64_t)>& take,
-                            bool converts_utf16) {
-    LineInput input(x_runner.loop(), converts_utf16);
+                            LineStyle style) {
+    LineInput input(x_runner.loop(), style);
     std::uint64_t lines = 0;
     bool is_broken = false;
     const auto note = [&](const Status& status) {

@@ -9,6 +9,7 @@
 
 #include "cli/frame/connection_check.h"
 #include "cli/frame/event_runner.h"
+#include "cli/frame/line_input.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "lib/kafka/client/producer.h"
 
@@ -47,7 +48,7 @@ class ProducerRun {
     // buffer has room, until their end, a signal or an error, which is printed. Then waits for all
     // outcomes, and returns the exit code.
     int send_lines(const std::function<Status(std::string_view, std::uint64_t)>& take,
-                   bool converts_utf16 = false);
+                   LineStyle style = LineStyle::java);
     // Why a transaction could not be ended. Sending stops at that, and at an abort.
     const Status& transaction_status() const { return x_transaction_status; }
     kafka::Producer& producer() { return x_producer; }

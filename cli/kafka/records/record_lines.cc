@@ -6,6 +6,7 @@
 #include <array>
 #include <list>
 
+#include "cli/frame/terminal_json.h"
 #include "lib/base/base64.h"
 #include "lib/base/ordered_json.h"
 #include "lib/base/text.h"
@@ -53,21 +54,6 @@ void append_record_json(std::string& out, const console::ShownRecord& shown) {
         out += '}';
     }
     out += "]}";
-}
-
-// JSON itself escapes only the control characters below U+0020.
-std::string json_for_terminal(std::string_view json) {
-    std::string out;
-    while (!json.empty()) {
-        const unicode::Character next = unicode::first_character(json);
-        if (next.is_valid && !unicode::is_invisible(next.code)) {
-            out += json.substr(0, next.length);
-        } else {  // a tab or a line end can only stand between tokens
-            out += next.code < ' ' ? " " : fmt::format("\\u{:04X}", std::uint32_t{next.code});
-        }
-        json.remove_prefix(next.length);
-    }
-    return out;
 }
 
 void append_layout_field(std::string& out, char field, const console::ShownRecord& shown,
@@ -120,9 +106,8 @@ class JsonRecord {
                         R"(a record is an object, such as {"key":"a","value":"b"})");
         }
         TRY(check_fields(x_json, kRecordFields));
-        // A tombstone deletes its key, so it is never guessed. Only rpk leaves out a null value.
-        const int values = count("value") + count("value_base64") + count("payload");
-        if (values > 1 || (values == 0 && (count("offset") == 0 || count("value_decoded") > 0))) {
+        // A tombstone deletes its key, so it is never guessed.
+        if (count("value") + count("value_base64") + count("payload") != 1) {
             return fail(
                 Errc::malformed,
                 R"(a record needs one "value" or "value_base64"; a tombstone has "value":null)");
@@ -170,6 +155,17 @@ class JsonRecord {
         return as_bytes(x_texts.emplace_back(std::move(*bytes)));
     }
 
+    // The console's export wraps all bytes, also those of the key, in such an object.
+    bool is_exported(const OrderedJson& part) const {
+        constexpr auto kLabels = std::to_array<std::string_view>(
+            {"text", "base64", "format", "type", "schema_id", "problem", "decoded"});
+        const bool has_shape = count("offset") + count("key") + count("headers") == 3 &&
+                               !x_json.find("key")->is_string();
+        return has_shape && (part.find("text") != nullptr || part.find("base64") != nullptr) &&
+               (part.find("type") == nullptr || part.find("schema_id") != nullptr) &&
+               check_fields(part, kLabels);
+    }
+
     Result<OptionalBytes> bytes_of(const OrderedJson& json) {
         if (json.kind == OrderedJson::Kind::null) {
             return std::nullopt;
@@ -177,13 +173,9 @@ class JsonRecord {
         if (json.is_string()) {
             return as_bytes(json.text);
         }
-        // The console's export wraps the bytes in an object. Any other JSON is sent as its text.
-        if (count("offset") > 0 && json.find("base64") != nullptr) {
-            return decoded(*json.find("base64"));
-        }
-        const bool is_wrapped = json.children.size() == 1 || json.find("schema_id") != nullptr;
-        if (count("offset") > 0 && is_wrapped && json.find("text") != nullptr) {
-            return bytes_of(*json.find("text"));
+        if (is_exported(json)) {
+            const OrderedJson* const text = json.find("text");
+            return text != nullptr ? bytes_of(*text) : decoded(*json.find("base64"));
         }
         append_json(x_texts.emplace_back(), json);
         return as_bytes(x_texts.back());
@@ -289,6 +281,7 @@ Status JsonRecordReader::take(std::string_view line, std::uint64_t number) {
     const std::string_view trimmed = unicode::trim_spaces(line);
     if (x_open.empty()) {
         x_first_line = number;
+        x_is_in_array = trimmed == "[" || (x_is_in_array && trimmed != "]");
         if (trimmed != "{") {
             return trimmed.empty() || trimmed == "[" || trimmed == "]" ? Status() : read(trimmed);
         }
@@ -302,6 +295,10 @@ Status JsonRecordReader::take(std::string_view line, std::uint64_t number) {
 }
 
 Status JsonRecordReader::finish() const {
+    if (x_is_in_array && x_open.empty()) {
+        return fail(Errc::malformed,
+                    fmt::format("line {}: the input ends inside an array", x_first_line));
+    }
     return x_open.empty()
                ? Status()
                : fail(Errc::malformed,

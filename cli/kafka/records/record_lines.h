@@ -47,6 +47,7 @@ class JsonRecordReader {
 
     Send x_send;
     std::uint64_t x_first_line = 0;
+    bool x_is_in_array = false;
     std::string x_open;     // the lines of a record that is not complete
     std::string x_closing;  // how its last line begins
 };

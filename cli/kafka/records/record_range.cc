@@ -83,6 +83,20 @@ Result<Positions> positions_at(AdminSession& session, const admin::Partitions& p
     return positions;
 }
 
+void stop_at_transactions(Positions& ends, const Positions& stable) {
+    bool has_warned = false;
+    for (auto& [at, end] : ends) {
+        const std::int64_t last = value_or(stable, at, end);
+        if (last < end && !std::exchange(has_warned, true)) {
+            fmt::print(
+                stderr,
+                "WARNING: {} is read up to an open transaction at offset {}; --isolation-level read_uncommitted reads on.\n",
+                at.to_string(), last);
+        }
+        end = std::min(end, last);
+    }
+}
+
 // Finds the first of the last records of a partition. Compaction and transactions leave offsets
 // without a record, so it counts the records in growing windows before the end.
 struct TailSearch {
@@ -188,34 +202,35 @@ Status locate_range(AdminSession& session, const admin::Partitions& partitions,
     const Positions firsts = TRY(look_up(kEarliestTimestamp));
     const Positions written = TRY(positions_at(session, partitions, {}));
     const Positions lasts = TRY(look_up(kLatestTimestamp));
-    const auto open = std::ranges::find_if(
-        lasts, [&](const auto& last) { return last.second < value_or(written, last.first, 0); });
-    if (open != lasts.end() && range.to && range.to->kind == Bound::Kind::before_end) {
-        fmt::print(
-            stderr,
-            "WARNING: {} is read up to an open transaction at offset {}; --isolation-level read_uncommitted reads on.\n",
-            open->first.to_string(), open->second);
-    }
     const auto locate = [&](Bound bound) -> Result<Positions> {
-        Positions found = bound.kind == Bound::Kind::time ? TRY(look_up(bound.number)) : lasts;
+        Positions found = bound.kind == Bound::Kind::time
+                              ? TRY(positions_at(session, partitions, {.timestamp = bound.number}))
+                              : written;
         for (const kafka::TopicPartition& at : partitions) {
             std::int64_t& offset = found[at];
             if (bound.kind == Bound::Kind::offset) {
                 offset = std::max(firsts.at(at), std::min(bound.number, offset));
             } else if (bound.kind == Bound::Kind::after_start) {
                 offset = firsts.at(at) + std::min(bound.number, offset - firsts.at(at));
-            } else if (offset < 0) {  // no record is that late
-                offset = lasts.at(at);
+            } else if (offset < 0 || offset > written.at(at)) {  // no record is that late
+                offset = written.at(at);
             }
         }
         return found;
     };
     if (range.to) {
         plan.ends = TRY(locate(*range.to));
+        stop_at_transactions(*plan.ends, lasts);
     }
     const Bound from = range.from.value_or(Bound());
     if (from.kind != Bound::Kind::before_end) {
         const Positions starts = TRY(locate(from));
+        const auto moved = std::ranges::find_if(
+            starts, [&](const auto& start) { return start.second != from.number; });
+        if (from.kind == Bound::Kind::offset && moved != starts.end()) {
+            fmt::print(stderr, "WARNING: {} has no offset {}, and is read from {}.\n",
+                       moved->first.to_string(), from.number, moved->second);
+        }
         plan.starts.insert(starts.begin(), starts.end());
         return {};
     }

@@ -158,7 +158,10 @@ void PartitionFetcher::pump() {
         x_events.on_end();
         return;
     }
-    std::map<BrokerId, std::vector<TopicPartition>> by_leader;
+    // A broker fills its answer in the order of the request. If not all fit, they take turns.
+    const bool takes_turns =
+        std::ssize(x_partitions) * x_options.partition_bytes > x_options.max_bytes;
+    std::map<BrokerId, std::multimap<Instant, TopicPartition>> by_leader;
     for (const auto& [partition, state] : x_partitions) {
         if (!state.position) {
             look_up(partition);
@@ -171,11 +174,11 @@ void PartitionFetcher::pump() {
         if (leader == kNoBroker) {
             refresh_later();
         } else if (!x_busy.contains(leader)) {
-            by_leader[leader].push_back(partition);
+            by_leader[leader].emplace(takes_turns ? state.served : Instant(), partition);
         }
     }
-    for (const auto& [leader, partitions] : by_leader) {
-        fetch(leader, partitions);
+    for (const auto& [leader, queue] : by_leader) {
+        fetch(leader, to_vector<TopicPartition>(queue, [](const auto& one) { return one.second; }));
     }
 }
 
@@ -311,6 +314,7 @@ void PartitionFetcher::out_of_range(const TopicPartition& of, Partition& state) 
                         *state.position, of.to_string())));
         return;
     }
+    x_events.on_reset(of, *state.position);
     state.position.reset();
     state.wanted = reset_target();
 }
@@ -337,6 +341,7 @@ bool PartitionFetcher::take_records(const TopicPartition& of, Partition& state,
     BytesView rest = partition.records.bytes;
     while (!rest.empty()) {
         x_stalled = {};
+        state.served = x_loop.now();
         const FormatRun run = first_format_run(rest);
         rest = rest.subspan(run.bytes.size());
         const bool goes_on = run.is_message_set ? take_messages(of, state, run.bytes)

@@ -43,6 +43,9 @@ class PartitionFetcher {
         std::function<void(const Error&)> on_failure;
         // There are partitions, and each is at the offset of stop_at. It may be called repeatedly.
         std::function<void()> on_end = [] {};
+        // This position is outside the log, and is replaced as options.reset says.
+        std::function<void(const TopicPartition&, std::int64_t)> on_reset = [](const auto&, auto) {
+        };
     };
 
     PartitionFetcher(runtime::Loop& loop, ClusterClient& cluster, FetchOptions options,
@@ -71,6 +74,7 @@ class PartitionFetcher {
         std::int64_t wanted = 0;  // to look up when there is no position: -1 or -2
         bool looking_up = false;
         std::int64_t end = INT64_MAX;
+        Instant served;  // when it last had records
 
         void advance(std::int64_t to) { position = std::max(*position, std::min(to, end)); }
     };

@@ -71,6 +71,8 @@ def check_ranges(cli):
     for options, text in {"-o last": "--offset last", "-o 3:1": "before the start", "--since 5": "1h30m", "-o 1 --since 1h": "already",
                           "-p x": "0,2", "-f %z": "%z", "--filter value>": "--filter", "-g g -o -3": "seek", "-J -K:": "only one"}.items():
         cli.refuses(f"consume hours {options}", 2, text)
+    cli.refuses("consume hours --filter header.a", 2, "--filter")
+    cli.refuses("consume hours -o 99 -e", 0, "no offset 99")
     cli.refuses("consume hours -p 1", 1, "no partition 1")
     cli.refuses("consume huors", 1, "did you mean hours?")
     cli.check("reading creates no topic", "huors" not in cli.out("kafka-topics --list"))
@@ -84,7 +86,8 @@ def check_gaps(cli):
         end()
     producer.begin("txn", 1, [50])
     cli.prints("consume txn -o -3 -e", "7 8 9")
-    cli.refuses("consume txn -e", 0, "open transaction")
+    for end in "-e", "-o 1:99", "--until 2099-01-01":
+        cli.refuses(f"consume txn {end}", 0, "open transaction")
     cli.prints("consume txn -o -3 -e --isolation-level read_uncommitted", "48 49 50")
     cli.create("compact", "--config cleanup.policy=compact --config segment.ms=1000 --config min.cleanable.dirty.ratio=0")
     for keys, time in ("abc" + "d" * 50, NOON), ("e", NOON + HOUR):
@@ -123,11 +126,30 @@ def check_saved_lines(cli):
         cli.create(name)
         cli.out(f"produce {name} --json", stdin=data)
         cli.prints(f"consume {name} -e", "k上😀h=1 " * (6000 if name == "utf16" else 2), "-f", r"%k%s%h\n")
-    bad = ['{"value":', '{"vaule":1}', '{"key":"k"}', '{"value":1,"value":2}', '{"value_base64":"*"}', '{"value":1,"partition":7}', "7", "{",
+    bad = ['{"value":', '{"vaule":1}', '{"offset":1}', '{"value":1,"value":2}', '{"value_base64":"*"}', '{"value":1,"partition":7}', "7", "{",
            '{"value":1,"timestamp":"x"}', '{"value":1,"headers":["a"]}', '{"value":"\xe9"}', '{"value":1}\0', f'{{"value":"{"x" * 2**20}"}}']
     for line in bad:
         cli.refuses("produce bad --json", 1, "line 3", stdin=f'{{"value":"before"}}\n\n{line}\n{{"value":"after"}}\n'.encode("latin-1"))
     cli.prints("consume bad -e", "before " * len(bad))
+    cli.refuses("produce bad --json", 1, "inside an array", stdin='[\n{"value":1},\n')
+    cli.out("produce kept", stdin="a\rb\r\n")
+    cli.out("produce kept -J", stdin=lines([{**export, "key": "k"}, {**export, "value": {"base64": "", "n": 1}}]))
+    cli.equal("values stay whole", cli.out("consume kept -e"), 'a\rb\n{"text":"上😀"}\n{"base64":"","n":1}\n')
+
+
+def check_slow_reader(cli):
+    cli.create("slow", "--partitions 2")
+    for partition in 0, 1:
+        cli.out(f"produce slow -p {partition}", stdin=("x" * 200_000 + "\n") * 3)
+    cli.prints("consume slow -n 4 -X fetch.max.bytes=1", "0 1 0 1", "-f", r"%p\n")
+    for partition, end, status, text in (0, "-e", 1, b"out of range"), (1, "-n 2", 0, b"no longer has offset 1"):
+        words = cli.words(f"consume slow -p {partition} -X fetch.max.bytes=1 {end}")
+        with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            process.stdout.read(1)
+            cli.out("kafka-delete-records --offset-json-file /dev/stdin",
+                    stdin=json.dumps({"partitions": [{"topic": "slow", "partition": partition, "offset": 2}]}))
+            errors = process.communicate()[1]
+        cli.check(f"records that are deleted during consume {end} are reported", process.returncode == status and text in errors, errors)
 
 
 def check_outputs(cli):
@@ -172,7 +194,7 @@ def main(binaries):
     with contextlib.ExitStack() as stack:
         folder, _, broker = stack.enter_context(pair(binaries / "millrace-coordinator", binaries / "millrace-broker", "records", settings))
         cli = Commands(binaries, broker.address)
-        for check in check_ranges, check_gaps, check_round_trip, check_saved_lines, check_outputs:
+        for check in check_ranges, check_gaps, check_round_trip, check_saved_lines, check_slow_reader, check_outputs:
             check(cli)
         check_schemas(cli, Registry(stack, binaries, folder, broker.address))
     return cli.exit_code()
