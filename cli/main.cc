@@ -305,9 +305,14 @@ const Row& form_for(const Row& row, const Words& words) {
     if (!parsed_by(row, words)) {
         return old || dashes > 1 ? *java : row;
     }
-    const bool works =
-        old && old->has("bootstrap-server") && (old->has("partition") || !old->has("offset"));
-    return works ? *java : row;
+    if (!old || !old->has("bootstrap-server") || old->has("profile") ||
+        old->spelling("bootstrap-server") == "--brokers") {
+        return row;
+    }
+    const std::string offset = lower_case(old->text_or("offset", ""));
+    const bool is_javas =
+        offset == "earliest" || offset == "latest" || old->number("offset", 0, INT64_MAX);
+    return offset.empty() || (is_javas && old->has("partition")) ? *java : row;
 }
 
 // Moves the word that follows options of the connection, or --json, in front of them.

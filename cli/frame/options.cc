@@ -299,7 +299,11 @@ class OptionParser {
         if (!std::ranges::all_of(begun, is_added)) {
             std::erase_if(begun, is_added);
         }
-        if (begun.size() == 1 && !x_usage.is_everyday) {
+        // `millrace status` took abbreviations of these before it became an everyday command.
+        constexpr std::array<std::string_view, 4> kOlder{"dir", "output", "help", "version"};
+        if (begun.size() == 1 &&
+            (!x_usage.is_everyday ||
+             (std::ranges::count(kOlder, begun[0]) > 0 && exact("dir") != nullptr))) {
             return exact(begun.front());
         }
         std::string message = fmt::format("{} is not a recognized option", name);

@@ -55,9 +55,19 @@ Status take_brokers(Options& options, std::vector<Property> entries, const std::
     return {};
 }
 
+bool is_open_to_others(const std::string& path) {
+    using enum std::filesystem::perms;
+    std::error_code ignored;
+    return (std::filesystem::status(path, ignored).permissions() & (group_all | others_all)) !=
+           none;
+}
+
 Status take_profile(const Usage& usage, Options& options, const std::string& name) {
     TRY(check_profile_exists(name));
     const std::string path = profile_path(name);
+    if (is_open_to_others(path) && is_open_to_others(profile_directory())) {
+        fmt::print(stderr, "WARNING: Other users may read this profile. Run: chmod 600 {}\n", path);
+    }
     TRY(take_brokers(options, TRY(read_client_file(path)), "the profile " + name));
     if (!options.has("bootstrap-server")) {
         return fail(Errc::invalid_argument, path + ": the profile has no bootstrap.servers");

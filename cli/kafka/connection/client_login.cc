@@ -46,6 +46,27 @@ class ToolLogin final : public sasl::Login {
     std::unique_ptr<sasl::Login> x_login;
 };
 
+Status imply_protocol(std::map<std::string, std::string>& given, std::vector<Property>& implied) {
+    const bool has_user = given.contains("sasl.username");
+    const std::string tls = lower_case(given["tls.enabled"]);
+    const std::string protocol = upper_case(given["security.protocol"]);
+    const bool has_store =
+        given.contains("ssl.truststore.location") || given.contains("ssl.key.location");
+    const bool has_tls =
+        tls.empty() ? protocol.ends_with("SSL") || (protocol.empty() && has_store) : tls == "true";
+    if (has_user && !has_tls && protocol.empty() &&
+        upper_case(given["sasl.mechanism"]) == "PLAIN") {
+        return fail(
+            Errc::invalid_argument,
+            "PLAIN sends the password as it is; set security.protocol to SASL_SSL or SASL_PLAINTEXT");
+    }
+    if (protocol.empty() || protocol == "SSL" || protocol == "PLAINTEXT" || !tls.empty()) {
+        const std::string login = has_user || protocol.starts_with("SASL_") ? "SASL_" : "";
+        implied.push_back({"security.protocol", login + (has_tls ? "SSL" : "PLAINTEXT")});
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<std::shared_ptr<sasl::Login>> client_login(const Config& properties) {
@@ -92,14 +113,7 @@ Result<ConfigSource> implied_security(std::span<const ConfigSource> layers) {
             implied.push_back({text, TRY(read_input_file(given[file]))});
         }
     }
-    const bool wants_tls = lower_case(given["tls.enabled"]) == "true";
-    const std::string protocol = upper_case(given["security.protocol"]);
-    if (protocol.empty() || wants_tls) {
-        const bool has_tls = wants_tls || given.contains("ssl.truststore.location") ||
-                             given.contains("ssl.key.location");
-        const std::string login = has_user || protocol.starts_with("SASL_") ? "SASL_" : "";
-        implied.push_back({"security.protocol", login + (has_tls ? "SSL" : "PLAINTEXT")});
-    }
+    TRY(imply_protocol(given, implied));
     return ConfigSource{.entries = std::move(implied), .origin = "the login"};
 }
 

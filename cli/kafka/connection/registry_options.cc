@@ -13,10 +13,12 @@ Result<std::optional<registry::ClientSettings>> registry_of(const Options& optio
     const auto file = options.text("registry-config");
     auto values = file ? TRY(unchecked_properties(*file)).values() : kafka_properties.values();
     const bool is_typed = file || options.has("profile");
+    const bool has_typed_url =
+        is_typed || (values.contains(key) && !is_profile_file(values[key].origin));
     const std::string url =
-        options.text_or("registry", is_typed ? "" : from_environment("MILLRACE_REGISTRY"));
+        options.text_or("registry", has_typed_url ? "" : from_environment("MILLRACE_REGISTRY"));
     if (!url.empty() || options.has("registry")) {
-        if (!is_typed && values.contains(key) && values[key].text != url) {
+        if (!has_typed_url && values.contains(key) && values[key].text != url) {
             values.clear();  // the login is for another registry
         }
         values[key].text = url;

@@ -47,7 +47,7 @@ fi
 constexpr std::string_view kFishScript = R"sh(function __millrace_complete
   set -l words (commandline -opc)
   set -l last (commandline -ct)
-  $words[1] __complete $words[2..] "$last" 2>/dev/null | string match '?*'
+  $words[1] __complete $words[2..] "$last" 2>/dev/null | string match -r '.+'
   or __fish_complete_path "$last"
 end
 complete -c millrace -f -a '(__millrace_complete)'
@@ -82,7 +82,10 @@ Result<Words> names_in_cluster(bool of_groups, std::span<const std::string> word
 Words values_of_kind(std::string_view kind, std::span<const std::string> words) {
     const std::string word = lower_case(trim_text(kind, "[]<>,."));
     if (word == "topic" || word == "group") {
-        return names_in_cluster(word == "group", words).value_or(Words());
+        Words names = names_in_cluster(word == "group", words).value_or(Words());
+        // Such a name would be read as an option.
+        std::erase_if(names, [](std::string_view name) { return strip_dashes(name) > 0; });
+        return names;
     }
     if (word == "profile") {
         return profile_names();

@@ -9,21 +9,40 @@
 namespace millrace::cli {
 namespace {
 
+// It asks all brokers at once, so that only the group's own coordinator has to answer.
 Result<GroupListing> existing_group(VerbCall& call, const std::string& name) {
-    const auto groups = TRY(list_groups(*call.session));
-    if (const GroupListing* const found = find_by(groups, name, &GroupListing::group)) {
+    struct Answers {
+        std::vector<Status> ends;
+        std::map<std::string, GroupListing> groups;
+    };
+    const auto answers = std::make_shared<Answers>();
+    const auto brokers = TRY(call.session->brokers());
+    for (const auto& [id, address] : brokers) {
+        admin::list_groups(id).send(call.session->cluster(), [answers](const auto& listed) {
+            answers->ends.push_back(listed ? Status() : fail(listed.error()));
+            for (const auto& one : listed.value_or(admin::ListedGroups())) {
+                answers->groups[one.group_id] = {one.group_id, one.group_state,
+                                                 lower_case(one.group_type), one.protocol_type};
+            }
+        });
+    }
+    call.session->runner().run_until(
+        [&] { return answers->groups.contains(name) || answers->ends.size() == brokers.size(); });
+    if (const GroupListing* const found = find_value(answers->groups, name)) {
         return *found;
     }
-    return fail(
-        Errc::not_found,
-        fmt::format("{}: the group '{}' does not exist{}", cluster_name(call.options), name,
-                    suggestion(name, to_vector<std::string>(groups, &GroupListing::group))));
+    for (const Status& end : answers->ends) {
+        TRY(end);
+    }
+    return fail(Errc::not_found,
+                fmt::format("{}: the group '{}' does not exist{}", cluster_name(call.options), name,
+                            suggestion(name, key_vector(answers->groups))));
 }
 
 Result<admin::NewOffsets> stored_offsets(VerbCall& call, const GroupListing& group) {
     admin::NewOffsets offsets;
     for (const auto& [at, one] :
-         TRY(group.type == "Share"
+         TRY(group.type == "share"
                  ? call.session->ask_about_one(admin::fetch_share_offsets({group.group}))
                  : call.session->ask(admin::fetch_offsets(group.group)))) {
         if (TRY(with_context(at.to_string(), one)).offset >= 0) {
@@ -44,7 +63,7 @@ Result<CommittedOffsets> positions_of(VerbCall& call, const GroupListing& group)
 ObjectText group_row(const GroupListing& group) {
     return ObjectText()
         .shown("group", group.group)
-        .shown("type", group.type)
+        .shown("type", lower_case(group.type))
         .shown("state", group.state);
 }
 
@@ -76,16 +95,20 @@ Status add_lags(VerbCall& call, const GroupListing& group, const GroupView& view
                               ? kafka::MetadataResponse()
                               : TRY(call.session->metadata(to_vector<std::string>(topics)));
     const auto ends = known_offsets(*call.session, metadata.topics, kLatestTimestamp);
+    const auto starts = known_offsets(*call.session, metadata.topics, kEarliestTimestamp);
     std::int64_t total = 0;
     ArrayText rows;
     for (const auto& [at, one] : offsets) {
         const std::int64_t end = value_or(ends, at, -1);
-        const bool is_counted = group.type != "Share" && end >= 0 && (one.offset >= 0 || end == 0);
-        const std::int64_t lag =
-            is_counted ? end - std::clamp<std::int64_t>(one.offset, 0, end) : one.lag;
+        const std::int64_t start = value_or(starts, at, -1);
+        const bool is_counted =
+            group.type != "share" && start >= 0 && (one.offset >= 0 || start == end);
+        // It is negative, and so unknown, for an offset beyond the end.
+        const std::int64_t lag = is_counted ? end - std::max(one.offset, start) : one.lag;
         total = total < 0 || lag < 0 ? -1 : total + lag;
         rows.add(partition_row(at)
                      .json("current_offset", known_json(one.offset))
+                     .json("log_start_offset", known_json(start))
                      .json("log_end_offset", known_json(end))
                      .json("lag", known_json(lag))
                      .shown_list("clients", readers[at])
@@ -98,9 +121,9 @@ Status add_lags(VerbCall& call, const GroupListing& group, const GroupView& view
 
 Status groups_describe(VerbCall& call) {
     const GroupListing group = TRY(existing_group(call, call.name));
-    const auto view = group.type == "Share" ? describe_share_group(*call.session, call.name)
+    const auto view = group.type == "share" ? describe_share_group(*call.session, call.name)
                                             : describe_group(*call.session, call.name);
-    if (!view && group.type != "Streams") {  // whose members need a request that this client lacks
+    if (!view && group.type != "streams") {  // whose members need a request that this client lacks
         return fail(view.error());
     }
     ObjectText row = group_row(group);
@@ -123,12 +146,16 @@ Status read_seek_target(VerbCall& call, Options& reset) {
         reset.set(to[0] == '+' || to[0] == '-' ? "shift-by" : "to-offset",
                   {std::to_string(*number)});
     } else {
-        const auto time =
-            parse_moment(trim_text(to, "@"), call.session->runner().loop().wall_now());
+        const WallTime now = call.session->runner().loop().wall_now();
+        const auto time = parse_moment(trim_text(to, "@"), now);
         if (!time || time->millis < 0) {
             return invalid(
                 "--to takes start, end, an offset, +N, -N, or a time such as -1h or 2026-03-01T14:30:00Z, not '{}'",
                 to);
+        }
+        if (number && time->millis > now.millis) {
+            return invalid("{} is a time in the future; use --to-offset for an offset, or --to end",
+                           to);
         }
         reset.set("to-timestamp", {std::to_string(time->millis)});
     }
@@ -152,7 +179,6 @@ Result<CommittedOffsets> plan_seek(VerbCall& call, CommittedOffsets from) {
         }
     }
     Options reset = call.options;
-    reset.set(topics.empty() ? "all-topics" : "topic", topics);
     const auto other = call.options.text("to-group");
     if (other) {
         from = TRY(positions_of(call, TRY(existing_group(call, *other))));
@@ -160,6 +186,11 @@ Result<CommittedOffsets> plan_seek(VerbCall& call, CommittedOffsets from) {
     } else if (call.options.has("to")) {
         TRY(read_seek_target(call, reset));
     }
+    if (topics.empty() && !reset.has("shift-by")) {  // also their partitions without an offset
+        topics = to_vector<std::string>(
+            to_set<std::string>(key_vector(from), &kafka::TopicPartition::topic));
+    }
+    reset.set(topics.empty() ? "all-topics" : "topic", topics);
     CommittedOffsets plan = TRY(plan_reset(*call.session, reset, [&from] { return from; }));
     std::erase_if(plan, [&](const auto& one) { return other && !from.contains(one.first); });
     return plan;
@@ -169,11 +200,11 @@ Status groups_seek(VerbCall& call) {
     auto group = existing_group(call, call.name);
     if (!group && group.error().code == Errc::not_found &&
         (call.options.has("topics") || call.options.has("to-group"))) {
-        fmt::print(stderr, "The group is new: {}\n", group.error().message);
+        fmt::print(stderr, "This is a new group.\n");
         group = GroupListing{.group = call.name, .state = "Empty"};
     }
     const bool is_dry = call.options.has("dry");
-    if (TRY(group).state != "Empty" && group->state != "Unknown" && !is_dry) {
+    if (TRY(group).state != "Empty" && !group->state.empty() && !is_dry) {
         return invalid("the group '{}' has active members; stop its consumers first", call.name);
     }
     const CommittedOffsets before = TRY(positions_of(call, *group));
@@ -183,7 +214,7 @@ Status groups_seek(VerbCall& call) {
     }
     if (!is_dry) {
         const auto commit =
-            group->type == "Share" ? admin::alter_share_offsets : admin::commit_offsets;
+            group->type == "share" ? admin::alter_share_offsets : admin::commit_offsets;
         TRY(admin::check_all(TRY(call.session->ask(commit(call.name, new_offsets(after))))));
     }
     fmt::print(stderr, "{} on {}.\n", is_dry ? "Nothing was changed" : "The group was moved",

@@ -82,16 +82,4 @@ Result<std::string> json_tables(std::string_view json) {
         .substr(1);
 }
 
-std::string terminal_json(std::string_view json) {
-    std::string out;
-    while (!json.empty()) {
-        const unicode::Character next = unicode::first_character(json);
-        const std::uint32_t code = next.code;
-        out += code >= 0x7f && code <= 0x9f ? fmt::format("\\u{:04x}", code)
-                                            : std::string(json.substr(0, next.length));
-        json.remove_prefix(next.length);
-    }
-    return out + '\n';
-}
-
 }  // namespace millrace::cli

@@ -12,7 +12,4 @@ namespace millrace::cli {
 // becomes a line for each field, and a table for each list. Errors: those of read_json.
 Result<std::string> json_tables(std::string_view json);
 
-// One line of JSON, in which DEL and the C1 controls are escaped too.
-std::string terminal_json(std::string_view json);
-
 }  // namespace millrace::cli

@@ -34,6 +34,22 @@ bool is_of_connection(std::string_view key) {
                                [key](const char* start) { return key.starts_with(start); });
 }
 
+// A slip in the security settings must not pass for a setting of the application.
+Status check_left_out(const std::string& file, const Property& entry) {
+    const std::vector<std::string> vital{"bootstrap.servers", "security.protocol", "sasl.mechanism",
+                                         "sasl.jaas.config", "tls.enabled"};
+    const bool is_of_login = entry.key == "username" || entry.key == "password";
+    const std::string advice =
+        is_of_login ? "; the line before it may lack a backslash" : suggestion(entry.key, vital);
+    // The keys with a prefix, such as consumer.bootstrap.servers, are the application's.
+    const bool has_prefix =
+        std::ranges::any_of(vital, [&](const auto& key) { return entry.key.ends_with("." + key); });
+    if (advice.empty() || has_prefix) {
+        return {};
+    }
+    return invalid("{}: line {}: unknown key{}", file, entry.line, advice);
+}
+
 std::string shown_value(const Property& entry) {
     constexpr std::array kPublicEnds{
         "bootstrap.servers", ".protocol", ".mechanism", ".username", "registry.url",
@@ -77,6 +93,7 @@ Status save_profile(const std::string& name, ProfileEntries entries, const std::
         if (is_of_connection(entry.key) || is_profile_file(file)) {
             layers[1].entries.push_back(entry);
         } else {
+            TRY(check_left_out(file, entry));
             fmt::print(stderr,
                        "{}: line {} is left out, because it is no setting of a connection.\n", file,
                        entry.line);

@@ -5,6 +5,7 @@
 #include "cli/kafka/admin/kafka_acls.h"
 #include "cli/kafka/verbs/json_tables.h"
 #include "cli/kafka/verbs/verb.h"
+#include "lib/base/saved_text.h"
 #include "lib/base/text.h"
 
 namespace millrace::cli {
@@ -138,14 +139,13 @@ Result<UserMechanisms> scram_users(VerbCall& call) {
     return users;
 }
 
-// Those of --mechanism, or else all that the user has.
 Result<std::vector<std::string>> mechanisms_of_user(VerbCall& call) {
     const UserMechanisms users = TRY(scram_users(call));
     if (!users.contains(call.name)) {
         return invalid("{}: the user '{}' does not exist{}", cluster_name(call.options), call.name,
                        suggestion(call.name, key_vector(users)));
     }
-    return call.options.has("mechanism") ? call.options.all("mechanism") : users.at(call.name);
+    return users.at(call.name);
 }
 
 Result<std::string> new_password(const Options& options) {
@@ -154,7 +154,7 @@ Result<std::string> new_password(const Options& options) {
         const char* const typed = ::getpass("Password: ");
         password = typed == nullptr ? "" : typed;
     } else if (!password) {
-        password = read_answer().value_or("");
+        password = trim_text(TRY(decode_saved_text(read_answer().value_or(""))), "\r");
     }
     if (password->empty()) {
         return invalid("the password is empty; give it on standard input, or with --password");
@@ -196,13 +196,20 @@ Status users_create(VerbCall& call) {
 }
 
 Status users_update(VerbCall& call) {
-    const auto mechanisms = TRY(mechanisms_of_user(call));
+    // The old password must not stay valid with another mechanism.
+    auto mechanisms = TRY(mechanisms_of_user(call));
+    if (const auto added = call.options.text("mechanism")) {
+        std::erase(mechanisms, upper_case(*added));
+        mechanisms.insert(mechanisms.begin(), *added);
+    }
     TRY(edit_user(call, mechanisms, TRY(new_password(call.options))));
     return call.report("updated");
 }
 
 Status users_delete(VerbCall& call) {
-    TRY(edit_user(call, TRY(mechanisms_of_user(call)), std::nullopt));
+    const auto all = TRY(mechanisms_of_user(call));
+    TRY(edit_user(call, call.options.has("mechanism") ? call.options.all("mechanism") : all,
+                  std::nullopt));
     return call.report("deleted");
 }
 
@@ -242,7 +249,8 @@ constexpr std::array kUserVerbOptions{
         {"password", "text",
          "Other users of this machine can see an option. Without it, the password is read from standard input."}),
     other_spelling("new-password", "password"),
-    Option{"mechanism", "scram-sha-256|scram-sha-512", "Only this mechanism."},
+    Option{"mechanism", "scram-sha-256|scram-sha-512",
+           "Only this mechanism. An update also covers all that the user has."},
 };
 constexpr std::array kUserVerbs{
     Verb{"list,ls,describe", "[USER]", "", users_list, "List SCRAM users."},

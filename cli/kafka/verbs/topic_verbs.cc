@@ -218,16 +218,23 @@ Status topics_delete(VerbCall& call) {
     if (!topics && topics.error().code == Errc::not_found && call.options.has("if-exists")) {
         return call.report("absent");
     }
-    for (const TopicMetadata& topic : TRY(topics)) {
-        call.name = topic.name.value_or("");
-        if (topic.is_internal) {
-            return invalid("{} is internal, and the brokers keep their state in it", call.name);
-        }
-        TRY(with_context(call.name, admin::only(call.session->ask(admin::delete_topics(
-                                        {call.name}, controller_millis(call))))));
-        TRY(call.report("deleted"));
+    if (std::ranges::any_of(TRY(topics), &TopicMetadata::is_internal)) {
+        return invalid("{} is internal, and the brokers keep their state in it", call.name);
     }
-    return {};
+    const bool is_dry = call.options.has("dry");
+    std::vector<std::string> problems;
+    for (const TopicMetadata& topic : *topics) {
+        call.name = topic.name.value_or("");
+        auto order = admin::delete_topics({call.name}, controller_millis(call));
+        if (const Status done =
+                is_dry ? Status() : admin::only(call.session->ask(std::move(order)));
+            !done) {
+            problems.push_back(call.name + ": " + done.error().message);
+        } else {
+            TRY(call.report(is_dry ? "would be deleted" : "deleted"));
+        }
+    }
+    return problems.empty() ? Status() : invalid(fmt::to_string(fmt::join(problems, "; ")));
 }
 
 Status brokers_list(VerbCall& call) {
@@ -326,7 +333,7 @@ constexpr std::array kTopicVerbs{
     Verb{"alter,alter-config", "TOPIC...", "partitions,config,delete,dry", topics_alter,
          "Change configs, or raise the number of partitions."},
     Verb{"add-partitions", "TOPIC...", "num", topics_add_partitions, "Add partitions."},
-    Verb{"delete,rm", "TOPIC...", "regex,if-exists", topics_delete,
+    Verb{"delete,rm", "TOPIC...", "regex,if-exists,dry", topics_delete,
          "Delete topics with all their records."},
 };
 constexpr std::array kBrokerVerbs{

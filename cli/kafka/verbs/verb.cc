@@ -1,6 +1,7 @@
 #include "cli/kafka/verbs/verb.h"
 
 #include "cli/frame/profiles.h"
+#include "cli/frame/terminal_json.h"
 #include "cli/kafka/verbs/json_tables.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
@@ -96,9 +97,11 @@ Result<int> run_for_operands(const Verb& verb, VerbCall& call, const Invocation&
     const bool is_empty = call.rows.empty();
     const std::string json = call.rows.close();
     if (!is_empty || (code == exit_ok && call.options.has("json"))) {
-        fmt::print("{}", call.options.has("json") ? terminal_json(json) : TRY(json_tables(json)));
+        fmt::print("{}", call.options.has("json") ? json_for_terminal(json) + '\n'
+                                                  : TRY(json_tables(json)));
     } else if (code == exit_ok) {
-        fmt::print(stderr, "There are none.\n");
+        fmt::print(stderr, "{}: nothing was found{}.\n", invocation.program,
+                   call.session ? " on " + cluster_name(call.options) : "");
     }
     return std::fflush(stdout) == 0 ? code : failure(invocation, "cannot write the output");
 }

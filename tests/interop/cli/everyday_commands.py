@@ -104,6 +104,7 @@ class OnAnyCluster:
         self.assertNotIn("retention.ms", [row["key"] for row in described["configs"] if row["source"] == "topic"])
         millrace("topics create orders --if-not-exists")
         millrace("topics create unmade --dry")
+        self.assertEqual(rows("topics delete -r 'spa.*' --dry", "name"), [("spare",)])
         done = attempt("topics delete unmade spare")
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stdout, rf"spare +deleted +{SECURE} \(the profile prod\)")
@@ -115,7 +116,8 @@ class OnAnyCluster:
         self.assertEqual(millrace(r"consume letters -o -1 -e -f '%k %h %s\n'"), "k h=1 c\n")
         self.assertEqual(millrace("consume letters -g audit -e"), "a\nb\nc\n")
         self.assertIn(("audit", "Empty"), rows("groups list", "group", "state"))
-        for to, lag in ("start", 3), ("+1", 2), ("end", 0), ("-1h", 3), ("2999-01-01T00:00:00Z", 0), ("-2", 2), ("2", 1), ("0 --dry", 1):
+        for to, lag in (("start", 3), ("+1", 2), ("end", 0), ("-1h", 3), ("1622505600000000000", 3),
+                        ("2999-01-01T00:00:00Z", 0), ("-2", 2), ("2", 1), ("0 --dry", 1)):
             rows(f"groups seek audit --to {to}")
             self.assertEqual(rows("groups describe audit", "total_lag"), [(lag,)], to)
         self.assertEqual(rows("groups seek copy --to-group audit", "prior_offset", "current_offset"), [(None, 2)])
@@ -123,6 +125,15 @@ class OnAnyCluster:
                            ("seek audit --to end --topics leters", "mean letters?"), ("seek audit --to end --topics ''", "not exist"),
                            ("seek audit --to end --topics letters:0,5", "no such partition"), ("delete nobody", "does not exist")):
             refused(f"groups {line}", text)
+        for offset in 9500000000, 25000000000:
+            refused(f"groups seek audit --to {offset}", "offset")
+        millrace("topics alter letters -p 2")
+        soon("groups seek audit --to start", "letters +1 +- +0")
+        pathlib.Path("cut.json").write_text('{"partitions": [{"topic": "letters", "partition": 0, "offset": 1}]}')
+        millrace("kafka-delete-records --bootstrap-server 127.0.0.1:9092 --offset-json-file cut.json")
+        self.assertEqual(rows("groups describe audit", "total_lag"), [(2,)])
+        self.assertEqual(millrace("consume -b 127.0.0.1:9092 --topic letters --partition 0 -o -1 -e"), "c\n")
+        refused("consume --brokers 127.0.0.1:9092 --topic leters", "mean letters?")
         refused("topics delete __consumer_offsets", "internal")
         with subprocess.Popen([BIN / "millrace", "consume", "letters", "-g", "audit"], stdout=subprocess.DEVNULL) as member:
             try:
@@ -144,11 +155,11 @@ class OnAnyCluster:
         soon("users list", "alice +SCRAM-SHA-256,SCRAM-SHA-512")
         refused("users create alice -p again", "already exists")
         refused("users create bob", "empty")
-        millrace("users update alice", 'a "sesame\\')
+        millrace("users update alice --mechanism scram-sha-256", '\ufeffa "sesame\\')
         millrace("topics create hers")
         millrace("acls create --allow-principal alice,bob --operation read,describe --topic hers")
         millrace("acls create --deny-principal CN=a,O=b --operation alter --cluster")
-        login = f"-X brokers={SECURE} -X user=alice -X sasl.mechanism=scram-sha-512 -X tls.ca=ca/ca.crt -X pass="
+        login = f"-X brokers={SECURE} -X user=alice -X sasl.mechanism=scram-sha-512 -X tls.ca=ca/ca.crt -X security.protocol=SSL -X pass="
         soon(f"{login}'a \"sesame\\' topic list", r"REPLICAS\nhers .*\n$")
         refused(f"topics list {login}first", "uthentication")
         self.assertEqual(rows("acls list --cluster", "principal"), [("User:CN=a,O=b",)])
@@ -171,6 +182,7 @@ class OnAnyCluster:
         self.assertEqual(rows("schemas get a/orders", "schema"), [('"string"',)])
         millrace("schemas check a/orders --schema a.avsc")
         refused("schemas check a/orders --schema b.avsc", "not compatible")
+        millrace("schemas list -F client.properties", MILLRACE_REGISTRY="http://127.0.0.1:1")
         refused("schemas describe a/order", "mean a/orders?")
         refused(f"schemas list -b {SECURE}", "--registry")
         self.assertIn("localhost:8081", millrace("schemas delete a/orders"))
@@ -228,6 +240,7 @@ class OnDev(OnAnyCluster, unittest.TestCase):
             self.assertEqual((done.returncode, done.stderr), (0, f"Cluster: {SECURE} (the profile prod)\n"), line)
         self.assertEqual(millrace("topics -b localhost:9092 --list"), run("kafka-topics.sh", "-b", "localhost:9092", "--list").stdout)
         self.assertIn("bootstrap-server", run("kafka-topics.sh", "--list").stderr)
+        self.assertIn("health", json.loads(attempt("status --out json").stdout))
         refused("kafka-topics list", "unexpected argument")
         refused("topics --list --zookeeper localhost:2181 --profile prod", "cannot be used")
 
@@ -242,9 +255,14 @@ class OnDev(OnAnyCluster, unittest.TestCase):
             millrace(f"profile create saved --force --from {file}")
             self.assertEqual(run("millrace", "brokers", "list", cwd="/").returncode, 0)
             millrace("brokers list --profile edited")
-        for bad in "opensesame", "a.b=\\u12", "security.protocol=TLS", "request.timeout.ms=soon", "bootstrap.servers=kafka":
+        for bad in ("secuirty.protocol=SSL", 'password="sesame";',
+                    "opensesame", "a.b=\\u12", "security.protocol=TLS", "request.timeout.ms=soon", "bootstrap.servers=kafka"):
             file.write_text(text + bad)
             self.assertRegex(attempt(f"profile create bad --from {file}").stderr, rf"{file}(: line |:)11: ")
+        refused("profile create bad -b a:1 -X user=a -X pass=sesame -X sasl.mechanism=PLAIN", "security.protocol")
+        stored.parent.chmod(0o755)
+        stored.with_stem("edited").chmod(0o644)
+        self.assertIn("chmod 600", attempt("brokers list --profile edited").stderr)
         refused("profile use bad", "no profile")
         refused("profile create ../up -b a:1", "only letters")
         refused("profile create prod -b a:1", "--force")
@@ -267,6 +285,8 @@ class OnDev(OnAnyCluster, unittest.TestCase):
         millrace("groups seek 'yak herd' --to end --topics zebra-crossing")
         millrace("groups seek 'y\x1b[2J\x9b' --to end --topics zebra-crossing")
         self.assertNotRegex(millrace("groups list") + millrace("groups list --json"), "[\x1b\x9b]")
+        millrace("groups seek --to end --topics zebra-crossing -- -bgroup")
+        self.assertNotIn("-bgroup", millrace("__complete groups describe ''"))
         setup = re.findall(r".*millrace completion .*", (ROOT / "docs/operations/command-line.md").read_text())
         for (shell, option), line in zip((("bash", "--norc"), ("zsh", "-f"), ("fish", "--private")), setup, strict=True):
             terminal = Terminal(shutil.which(shell), option)
