@@ -20,7 +20,7 @@ from harness.waiting import eventually
 from kafka_load import (FETCH, MESSAGE_BYTES, SECONDS, Connection, array, ask, delete_topics, expect, frame, metadata, produce,
                         produce_frame, read_to_end, record_batch, string)
 from loads import COLD_AGE_SECONDS, PARTITIONS, RATE, count_device_bytes, replicas_on, warm_up_requests
-from processes import PROGRAM_SECONDS, output_of, outputs_of
+from processes import LASTING_CLIENTS, PROGRAM_SECONDS, output_of, outputs_of
 from testbed import evict, jars_of
 
 OFFSET_COMMIT, INIT_PRODUCER_ID = 8, 22
@@ -233,7 +233,11 @@ def java_client(bed, source, *arguments):
     log = bed.folder / "client.log"
     with (log.open("w") as errors,
           subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True) as client):
-        yield measure
+        LASTING_CLIENTS.add(client.pid)
+        try:
+            yield measure
+        finally:
+            LASTING_CLIENTS.remove(client.pid)
 
 
 def end_to_end(bed):

@@ -17,6 +17,7 @@ COMPILERS = "compilers, % of CPU"  # the name of a figure
 WARM_PERCENT = 5
 STOLEN = "stolen by the host, % of a core"  # the name of a figure
 QUIET_PERCENT = 5
+LASTING_CLIENTS = set()  # the ids of client processes that stay for several measurements
 
 
 def cpu_seconds(pid):
@@ -52,9 +53,9 @@ def machine_seconds():
 
 
 def client_cpu_seconds():
-    """Of this process and of the children that it has waited for."""
+    """Of this process, of the children that it has waited for, and of LASTING_CLIENTS."""
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return time.process_time() + children.ru_utime + children.ru_stime
+    return time.process_time() + children.ru_utime + children.ru_stime + sum(map(cpu_seconds, list(LASTING_CLIENTS)))
 
 
 @dataclasses.dataclass(frozen=True)
