@@ -1,13 +1,15 @@
 // millrace down, and what it shares with up, dev and status.
-
 #include "cli/kube/local_mode.h"
+
 #include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
