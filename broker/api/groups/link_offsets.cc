@@ -19,7 +19,7 @@ using kafka::ErrorCode;
 // Unchanged offsets are committed again this often, so that they do not expire here.
 constexpr Duration kRecommitMax = 600s;
 // A failover goes on without a queue whose state cannot be read, and lowers it later.
-constexpr Duration kQueueStateWait = 2s;
+constexpr Duration kQueueStateWait = 10s;
 
 // One request. The callbacks that it waits for keep it alive.
 class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
@@ -245,6 +245,11 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
         using share_state::Operation;
         const bool is_cut_over = work->asked == nullptr && !x_limits.at(at).is_cut;
         const auto then = [=, this, self = shared_from_this()](const share_state::Outcome& got) {
+            if (is_cut_over && got.error != ErrorCode::none) {
+                work->positions.erase(at);  // the other partitions are lowered all the same
+                x_response.groups.push_back({work->group_id, wire_code(got.error)});
+                return done();
+            }
             Position& position = work->positions[at];
             work->note(got.error);
             position.own.offset = got.state.start_offset;

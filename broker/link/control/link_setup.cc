@@ -65,7 +65,7 @@ std::string describe_unattached(const LinkContext& link) {
     }
     return names.empty() ? ""
                          : fmt::format(
-                               "The source does not have the originals of these mirrors, so they "
+                               "These mirrors are attached to no topic of the source, so they "
                                "stop: {}; millrace link status names the remedies. ",
                                summary_of(names));
 }
@@ -97,10 +97,6 @@ struct LinkSetup::Trial {
     bool changes_source() const {
         return present && present->source_id() != link.metadata->cluster_id;
     }
-    bool changes_pattern() const {
-        const std::string key(kafka::link_setting::kTopics);
-        return !present || value_or(present->settings, key, "") != plain.at(key);
-    }
     // An update is not refused for a topic that was in the way before it.
     bool concerns(const std::string& topic) const {
         const bool was_asked = old_settings && old_settings->takes_topic(topic) && !takes_all &&
@@ -122,15 +118,11 @@ bool LinkSetup::Trial::recalls(const std::string& topic) const {
         const auto stop = facts.first_stop(*record);
         // A refusal also counts the mirrors that may stop before the command is repeated.
         const bool may_stop = takes_all && !sets_aside() && !facts.is_done();
-        // An earlier try of this update may have stored the new source, and failed to attach.
-        const bool is_left = old_settings && takes_all && !changes_pattern() &&
-                             link.at_source({topic, record}) == nullptr;
         // A comparison cannot tell whether tombstones are lost.
         return record->fetches() &&
                (!stop || stop->second.cause != mirror::StopCause::tombstones_lost) &&
-               (is(kafka::LinkAction::attach)
-                    ? stop || may_stop
-                    : stops_keeping || is_left || (changes_source() && attaches()));
+               (is(kafka::LinkAction::attach) ? stop || may_stop
+                                              : stops_keeping || (changes_source() && attaches()));
     }
     return is(kafka::LinkAction::attach) ||
            (old_settings && !old_settings->takes_topic(topic) &&
@@ -365,9 +357,11 @@ Status LinkSetup::judge_source(Trial& trial, const SourceLinks& source_links) co
     }
     std::vector<std::string>& upstream = trial.link.record.upstream = {source_id};
     const std::string key(kafka::link_setting::kTopics);
+    const bool is_new_pattern =
+        !trial.present || value_or(trial.present->settings, key, "") != trial.plain.at(key);
     for (const LinkStatus& link : source_links) {
         if (leads_back(link, services.cluster_id) && trial.choice.existing.empty() &&
-            trial.changes_pattern() &&
+            is_new_pattern &&
             setting_of(link, kafka::link_setting::kTopics) == trial.plain.at(key)) {
             return refuse_link(
                 fmt::format("the links would form a circle: the source's link {:.64} "

@@ -195,6 +195,10 @@ Job<> attach_topics(const LinkContext& link, const std::vector<Attachment>& topi
                            topic.before ? std::optional(topic.before->revision) : std::nullopt,
                            attached(fresh, link.controls.reports.facts_of(topic.name, fresh), topic,
                                     sets_aside)});
+        // An update has stored its new source by now, so a repetition would not attach the topic.
+        if (topic.before != nullptr && topic.before->fetches()) {
+            changes.back().or_floor = topic.before->epoch_floor;
+        }
     }
     co_return co_await link.controls.writer.write_all(std::move(changes));
 }

@@ -41,6 +41,12 @@ void emit_changes(const events::Sink& sink, const std::string& topic,
     }
 }
 
+bool revision_fits(const MirrorWriter::Change& change, std::optional<std::int64_t> revision,
+                   const mirror::MirrorRecord& stored) {
+    return revision == change.revision || (revision && stored.phase == mirror::Phase::mirroring &&
+                                           stored.epoch_floor == change.or_floor);
+}
+
 }  // namespace
 
 Future<> MirrorWriter::write(Change change) {
@@ -58,9 +64,7 @@ Job<> MirrorWriter::replace(Change change) {
     const auto noted = x_topics.insert(change.topic);
     const auto turn = co_await x_turns.take();
     const std::string entity = controller::paths::topic_entity(change.topic);
-    if (change.next) {
-        change.next->revision = std::max(change.next->revision, change.revision.value_or(0)) + 1;
-    }
+    const std::int64_t least_revision = change.next ? change.next->revision : 0;
     mirror::MirrorRecord before;
     bool is_answer_lost = false;
     const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
@@ -73,11 +77,12 @@ Job<> MirrorWriter::replace(Change change) {
             before = TRY(mirror::decode_mirror(stored.mapped()));
             revision = before.revision;
         }
-        if (!node || revision != change.revision) {
+        if (!node || !revision_fits(change, revision, before)) {
             return fail(Errc::conflict,
                         fmt::format("the topic {} has changed meanwhile", change.topic));
         }
         if (change.next) {
+            change.next->revision = std::max(least_revision, revision.value_or(0)) + 1;
             config.emplace(settings::kMirrorSetting, encode(*change.next));
         } else {
             config.erase(std::string(settings::kLocalSettings));

@@ -17,6 +17,8 @@ class MirrorWriter {
         std::string topic;
         std::optional<std::int64_t> revision;  // that is replaced; nothing if there is no record
         std::optional<mirror::MirrorRecord> next;  // nothing removes the record
+        // A later revision is replaced too while it mirrors under this floor, which each cut raises.
+        std::optional<std::int32_t> or_floor = std::nullopt;
     };
 
     // The references outlive this object.

@@ -110,7 +110,7 @@ def unrelated_topics(rig):
 
 
 def disturbed_update(rig):
-    """The topic's record changes during the comparison, so the client repeats an update that has stored its source already."""
+    """The topic's record changes while an update compares it with a new source."""
     link = copying(rig)
     link.source.delete("t")
     link.await_stop(PLACE)
@@ -122,7 +122,9 @@ def disturbed_update(rig):
     link.await_copy(PLACE)
     link.source.delete("t")
     link.source.create("t")
-    rig.checks.check("an update names what it leaves unattached", "so they stop: t;" in update(link, ".*", "--reverse"), link.printed)
+    said = update(link, ".*", "--reverse", "--set-aside-tail")
+    rig.checks.check("an update names a mirror whose topic was replaced", "so they stop: t;" in said, said)
+    rig.checks.equal("and keeps its records", link.target.values(PLACE), ["elsewhere"])
 
 
 def write_at(site, timestamp, value, producer=(-1, -1, -1)):
