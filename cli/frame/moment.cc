@@ -14,10 +14,13 @@ Result<WallTime> parse_moment(std::string_view text, WallTime now) {
     if (const auto time = parse_iso8601(full); time || text == "now") {
         return time.value_or(now);
     }
-    // A shorter number is more likely an age without its unit, or a date without its dashes.
-    if (const auto number = parse_integer<std::int64_t>(text);
-        number == 0 || number >= 1'000'000'000) {
-        return WallTime{text.size() == 10 ? *number * 1000 : *number};
+    // The length tells seconds, milliseconds and nanoseconds apart. Other numbers are mistakes.
+    const std::int64_t number = parse_integer<std::int64_t>(text).value_or(-1);
+    if (number == 0 ||
+        (number > 0 && (text.size() == 10 || text.size() == 13 || text.size() == 19))) {
+        return WallTime{text.size() == 10   ? number * 1000
+                        : text.size() == 19 ? number / 1'000'000
+                                            : number};
     }
     const std::map<std::string_view, std::int64_t> units{
         {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
