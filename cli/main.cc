@@ -178,7 +178,7 @@ Operations:
   rebalance, reassign       Move partitions between brokers.
   link, backup, bucket      Copy another cluster; restore one; check a bucket.
   configs, offsets, zk      Change settings; print offsets; browse ZooKeeper.
-  import                    Convert Strimzi resources or a Bitnami release.
+  import, kubectl-millrace  Convert Strimzi or Bitnami; operate on Kubernetes.
 Help:
   help <command>|java|all   Show a command's options, the Java tools, or all.
   completion                Set up the Tab key in bash, zsh or fish.
