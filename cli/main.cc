@@ -277,7 +277,8 @@ bool has_verbs(const Row& row) {
 // Passes on the usage that applies to the words. The command sees only its verb and --help.
 void with_usage(const Row& row, const Words& words, std::function<void(const Usage&)> take) {
     const bool has_verb = has_verbs(row) && !words.empty() && !words[0].starts_with('-');
-    run_row(row, {.words = {has_verb ? words[0] : "--help"},
+    run_row(row, {.program = std::string(row.name),
+                  .words = {has_verb ? words[0] : "--help"},
                   .is_short = true,
                   .take_usage = std::move(take)});
 }
