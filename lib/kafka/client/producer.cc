@@ -14,6 +14,8 @@ constexpr std::int16_t kFirstWithBatches = 3;
 constexpr std::int16_t kLastAddOfClients = 3;
 // Earlier ones cannot say whether the topic may be created.
 constexpr std::int16_t kFirstMetadata = 4;
+// Each batch is a request, and a connection refuses more than 1,024 of them.
+constexpr std::size_t kBatchesUnderWayMax = 256;
 
 ErrorCode topic_error(const MetadataResponse& response) {
     return response.topics.empty() ? ErrorCode::unknown_topic_or_partition
@@ -94,17 +96,16 @@ void Producer::start(std::move_only_function<void(Status)> then) {
             }
             x_partitions.resize(response->topics.front().partitions.size());
             move_on();
-            learn_id(std::move(then));
+            // Without the leaders, each partition would ask for the metadata of all.
+            auto go_on = [this, then = std::move(then)](Status known) mutable {
+                known&& x_options.idempotent ? learn_id(std::move(then)) : then(std::move(known));
+            };
+            x_cluster.refresh(std::vector<std::string>{x_options.topic}, std::move(go_on));
         },
         std::move(plan));
 }
 
 void Producer::learn_id(std::move_only_function<void(Status)> then) {
-    if (!x_options.idempotent) {
-        // So that the leaders are known, which messages without acknowledgement need.
-        x_cluster.refresh(std::vector<std::string>{x_options.topic}, std::move(then));
-        return;
-    }
     InitProducerIdRequest request;
     request.transactional_id = x_options.transactional_id;
     request.transaction_timeout_ms = x_options.transaction_timeout_ms;
@@ -288,7 +289,7 @@ void Producer::close_batch(std::size_t index) {
 
 void Producer::schedule(std::size_t index) {
     Partition& partition = x_partitions[index];
-    if (partition.under_way || partition.lingering) {
+    if (partition.under_way || partition.is_queued || partition.lingering) {
         return;
     }
     partition.lingering = true;
@@ -329,6 +330,13 @@ void Producer::pump(std::size_t index) {
         add_to_transaction();
         return;
     }
+    if (x_under_way == kBatchesUnderWayMax) {
+        if (!std::exchange(partition.is_queued, true)) {
+            x_queued.push_back(index);
+        }
+        return;
+    }
+    ++x_under_way;
     partition.under_way = true;
     if (x_options.idempotent) {
         number(partition);
@@ -338,6 +346,16 @@ void Producer::pump(std::size_t index) {
         transmit(index);
     } else {
         reach_leader(index);
+    }
+}
+
+void Producer::pump_queued() {
+    while (x_under_way < kBatchesUnderWayMax && !x_queued.empty()) {
+        const std::size_t index = x_queued.front();
+        x_queued.pop_front();
+        x_partitions[index].is_queued = false;
+        expire(index);
+        pump(index);
     }
 }
 
@@ -392,6 +410,7 @@ void Producer::renew_id() {
             }
             pump(i);
         }
+        pump_queued();
     });
 }
 
@@ -475,6 +494,7 @@ void Producer::answered(std::size_t index, const Result<ProduceResponse>& respon
         !std::exchange(batch.begins_anew, true)) {
         batch.has_number = false;
         x_partitions[index].under_way = false;
+        --x_under_way;
         renew_id();
         return;
     }
@@ -485,19 +505,28 @@ void Producer::finish(std::size_t index, const std::optional<SendError>& error,
                       std::int64_t base_offset) {
     Partition& partition = x_partitions[index];
     partition.under_way = false;
+    --x_under_way;
     retire(index, error, base_offset);
-    while (error && !partition.closed.empty() &&
-           x_loop.now() - partition.closed.front().closed_at >= x_options.delivery_timeout) {
-        retire(index,
-               SendError{ErrorCode::request_timed_out, "not sent within delivery.timeout.ms"});
+    if (error) {
+        expire(index);
     }
     if (error && x_options.idempotent && !x_options.transactional_id) {
         renew_id();
     }
+    pump_queued();
     if (!partition.closed.empty() || x_flushing || full()) {
         pump(index);
     } else if (partition.open != nullptr) {
         schedule(index);
+    }
+}
+
+void Producer::expire(std::size_t index) {
+    const Partition& partition = x_partitions[index];
+    while (!partition.under_way && !partition.closed.empty() &&
+           x_loop.now() - partition.closed.front().closed_at >= x_options.delivery_timeout) {
+        retire(index,
+               SendError{ErrorCode::request_timed_out, "not sent within delivery.timeout.ms"});
     }
 }
 

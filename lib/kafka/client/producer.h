@@ -115,6 +115,7 @@ class Producer {
         std::deque<Batch> closed;  // bounded by buffer_bytes
         bool under_way = false;
         bool lingering = false;
+        bool is_queued = false;
         bool is_in_transaction = false;  // its coordinator knows that
         std::int32_t next_sequence = 0;
     };
@@ -131,6 +132,8 @@ class Producer {
     void close_batch(std::size_t index);
     void schedule(std::size_t index);
     void pump(std::size_t index);
+    void pump_queued();
+    void expire(std::size_t index);
     void reach_leader(std::size_t index);
     void transmit(std::size_t index);
     void transmit_unanswered(std::size_t index);
@@ -147,9 +150,11 @@ class Producer {
     ProducerOptions x_options;
     Events x_events;
     std::vector<Partition> x_partitions;
-    std::size_t x_next_in_turn = 0;  // for Partitioner::round_robin
-    std::size_t x_sticky = 0;        // where messages without a key go
-    std::size_t x_buffered = 0;      // bytes
+    std::size_t x_under_way = 0;
+    std::deque<std::size_t> x_queued;  // partitions that wait until fewer batches are under way
+    std::size_t x_next_in_turn = 0;    // for Partitioner::round_robin
+    std::size_t x_sticky = 0;          // where messages without a key go
+    std::size_t x_buffered = 0;        // bytes
     std::uint64_t x_lost = 0;
     bool x_flushing = false;
     bool x_renewing = false;

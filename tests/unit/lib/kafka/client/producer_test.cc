@@ -25,7 +25,7 @@ struct Sent {
     bool operator==(const Sent&) const = default;
 };
 
-// One broker and a topic of one partition. The answers of Produce are those that the test has lined up, then success.
+// One broker and one topic. The answers of Produce are those that the test has lined up, then success.
 struct World {
     testing::ManualLoop loop;
     FakeBrokers brokers{loop};
@@ -38,17 +38,20 @@ struct World {
     std::string outcomes;
     std::unique_ptr<Producer> producer;
 
-    explicit World(bool idempotent = true) {
-        brokers.on<kafka::MetadataRequest>([](const auto& request, const FakeBrokers::Seen&) {
-            kafka::MetadataResponse response;
-            response.brokers.push_back({1, "one", 9092, std::nullopt});
-            if (request.topics) {
-                auto& topic = response.topics.emplace_back();
-                topic.name = "t";
-                topic.partitions.emplace_back().leader_id = 1;
-            }
-            return response;
-        });
+    explicit World(bool idempotent = true, std::int32_t partitions = 1) {
+        brokers.on<kafka::MetadataRequest>(
+            [partitions](const auto& request, const FakeBrokers::Seen&) {
+                kafka::MetadataResponse response;
+                response.brokers.push_back({1, "one", 9092, std::nullopt});
+                if (request.topics) {
+                    auto& topic = response.topics.emplace_back();
+                    topic.name = "t";
+                    for (std::int32_t i = 0; i < partitions; ++i) {
+                        topic.partitions.push_back({.partition_index = i, .leader_id = 1});
+                    }
+                }
+                return response;
+            });
         brokers.on<kafka::InitProducerIdRequest>([this](const auto&, const FakeBrokers::Seen&) {
             kafka::InitProducerIdResponse response;
             response.producer_id = ++last_id;
@@ -197,6 +200,18 @@ TEST_CASE("batches that wait behind failing ones expire at their own delivery ti
     world.loop.advance(10s);
     REQUIRE(world.producer->lost() == 10);
     REQUIRE(world.losses.contains("not sent within delivery.timeout.ms"));
+}
+
+TEST_CASE("more partitions than a connection takes requests need no further metadata") {
+    World world(true, 1100);
+    const auto asked = world.brokers.count(kafka::ApiKey::metadata);
+    for (std::size_t i = 0; i < 1100; ++i) {
+        REQUIRE(world.producer->add({.value = as_bytes("v"), .partition = i}));
+    }
+    world.send(0);
+    REQUIRE(world.sent.size() == 1100);
+    REQUIRE(world.producer->lost() == 0);
+    REQUIRE(world.brokers.count(kafka::ApiKey::metadata) == asked);
 }
 
 }  // namespace producer_test
