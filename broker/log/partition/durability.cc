@@ -127,9 +127,11 @@ bool Durability::note_written() {
         x_written_end = std::prev(waiting)->end_offset;
         x_marks.erase(x_marks.begin(), waiting);
     }
-    x_readable_end = progress.unwritten_bytes <= kReadableUnwrittenBytesMax
-                         ? end
-                         : std::max(x_readable_end, x_written_end);
+    // Followers get the batches that one sync collects together, and need only one sync too.
+    x_readable_end =
+        progress.unwritten_bytes <= kReadableUnwrittenBytesMax && !x_journal.expects_more()
+            ? end
+            : std::max(x_readable_end, x_written_end);
     return before != std::pair{x_written_end, x_readable_end};
 }
 
@@ -154,9 +156,10 @@ bool Durability::can_submit() const {
            !x_home.queue()->is_held();
 }
 
-// The log's own last sync bounds the wait, however slow those of other logs are.
+// The log's own last sync bounds the wait, however slow those of other logs are. A follower would
+// wait in vain, because its fetcher waits for the sync.
 bool Durability::gives_way() {
-    if (!x_journal.expects_more()) {
+    if (x_is_following || !x_journal.expects_more()) {
         x_giving_way.reset();
     } else if (!x_giving_way) {
         x_giving_way =

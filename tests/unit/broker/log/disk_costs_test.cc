@@ -204,6 +204,11 @@ TEST_CASE("A short sync of a bulk load gives way to others, but not for long", "
     world.produce(0, kFullBatchBytes);
     world.loop.run_until_idle();
     REQUIRE(world.disk.waiting() == 1);
+    REQUIRE(world.log().durability().readable_end() < world.log().log_end_offset());
+    SECTION("it follows") {
+        const Bytes batch = make_batch({}, {}, world.log().log_end_offset());
+        REQUIRE(world.log().append_as_follower(batch, 0).ok());
+    }
     SECTION("it has waited as long as its last sync took") {
         world.loop.advance(3ms);
     }
