@@ -171,6 +171,11 @@ class Production {
                 "is from a partition that this topic lacks; such records are placed by their keys, and with -p -1 all are");
             message.partition.reset();
         }
+        if (!is_saved && message.timestamp >= 1'000'000'000 && message.timestamp < 10'000'000'000) {
+            warn_once(
+                message,
+                "has a timestamp in 1970, so retention may delete it; write milliseconds, not seconds");
+        }
         if (x_encoder != nullptr) {
             message = TRY(x_encoder->encode(std::move(message)));
         }

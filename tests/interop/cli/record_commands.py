@@ -132,6 +132,7 @@ def check_saved_lines(cli):
         cli.refuses("produce bad --json", 1, "line 3", stdin=f'{{"value":"before"}}\n\n{line}\n{{"value":"after"}}\n'.encode("latin-1"))
     cli.prints("consume bad -e", "before " * len(bad))
     cli.refuses("produce bad --json", 1, "inside an array", stdin='[\n{"value":1},\n')
+    cli.refuses("produce bad --json", 0, "not seconds", stdin=lines([{"value": 1, "timestamp": NOON // 1000}]))
     cli.out("produce kept", stdin="a\rb\r\n")
     cli.out("produce kept -J", stdin=lines([{**export, "key": "k"}, {**export, "value": {"base64": "", "n": 1}}]))
     cli.equal("values stay whole", cli.out("consume kept -e"), 'a\rb\n{"text":"上😀"}\n{"base64":"","n":1}\n')
