@@ -80,11 +80,12 @@ Result<ProfileEntries> kubernetes_profile(const Options& options) {
     // A listener's own certificate is not from the cluster's CA.
     if (has_tls && value_at(listener, {"certificate"}).is_null()) {
         entries["ssl.truststore.type"] = "PEM";
-        entries["ssl.truststore.certificates"] =
-            TRY(user.is_null()
-                    ? secret_entry(TRY(get_resource(options, "secret", name + "-cluster-ca-cert")),
-                                   "ca.crt")
-                    : secret_entry(secret, "cluster-ca.crt"));
+        // Only a user in another namespace has the CA in its own Secret.
+        entries["ssl.truststore.certificates"] = TRY(
+            view_at(secret, {"data", "cluster-ca.crt"}).empty()
+                ? secret_entry(TRY(get_resource(of_cluster, "secret", name + "-cluster-ca-cert")),
+                               "ca.crt")
+                : secret_entry(secret, "cluster-ca.crt"));
     }
     if (login == "tls") {
         entries["ssl.keystore.type"] = "PEM";

@@ -135,6 +135,7 @@ Result<UserMechanisms> scram_users(VerbCall& call) {
             const sasl::ScramKind* const kind = sasl::find_scram(info.mechanism);
             users[name].emplace_back(kind == nullptr ? "UNKNOWN" : kind->name);
         }
+        std::ranges::sort(users[name]);
     }
     return users;
 }

@@ -22,7 +22,7 @@ from harness.cli_runs import BIN, PATIENCE, Terminal, run
 from harness.kafka_tls import Authority
 from harness.paths import ROOT
 from harness.servers.kraft import kafka_4_jars, kraft_broker
-from harness.waiting import eventually
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 SECRET = "open=sesame"
@@ -54,7 +54,7 @@ def refused(line, text, stdin="", **variables):
 
 def soon(line, pattern):
     """Brokers learn of a change a moment after the controller."""
-    eventually(lambda: re.search(pattern, attempt(line).stdout), PATIENCE, 0.1, what=f"{line} shows {pattern}")
+    assert holds_within(lambda: re.search(pattern, attempt(line).stdout), PATIENCE, 0.2), (pattern, attempt(line))
 
 
 def start(case, *words):
@@ -74,7 +74,7 @@ def secure_settings(authorizer):
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL", "sasl.enabled.mechanisms=SCRAM-SHA-512",
             f"listener.name.secure.scram-sha-512.sasl.jaas.config={SCRAM};", *authority.properties(authority.issue("broker")),
             f"authorizer.class.name={authorizer}", "super.users=User:admin;User:ANONYMOUS", "group.initial.rebalance.delay.ms=0",
-            "offsets.topic.num.partitions=2"]
+            "offsets.topic.num.partitions=2", *(f"transaction.state.log.{key}=1" for key in ("replication.factor", "min.isr", "num.partitions"))]
 
 
 def log_in():
