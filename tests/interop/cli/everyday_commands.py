@@ -74,7 +74,8 @@ def secure_settings(authorizer):
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL", "sasl.enabled.mechanisms=SCRAM-SHA-512",
             f"listener.name.secure.scram-sha-512.sasl.jaas.config={SCRAM};", *authority.properties(authority.issue("broker")),
             f"authorizer.class.name={authorizer}", "super.users=User:admin;User:ANONYMOUS", "group.initial.rebalance.delay.ms=0",
-            "offsets.topic.num.partitions=2", *(f"transaction.state.log.{key}=1" for key in ("replication.factor", "min.isr", "num.partitions"))]
+            "offsets.topic.num.partitions=2",
+            *(f"transaction.state.log.{key}=1" for key in ("replication.factor", "min.isr", "num.partitions"))]
 
 
 def log_in():
@@ -163,7 +164,8 @@ class OnAnyCluster:
         soon(f"{login}'a \"sesame\\' topic list", r"REPLICAS\nhers .*\n$")
         refused(f"topics list {login}first", "uthentication")
         self.assertEqual(rows("acls list --cluster", "principal"), [("User:CN=a,O=b",)])
-        for line, text in (("delete --force", "name a principal"), ("delete --topic '' --force", "empty"), ("delete --topic hers", "--force"),
+        for line, text in (("delete --force", "name a principal"), ("delete --topic '' --force", "empty"),
+                           ("delete --topic hers", "--force"),
                            ("list --operation raed", "raed"), ("create --allow-principal alice --topic hers", "--operation")):
             refused(f"acls {line}", text)
         refused("acls delete --topic hers", SECURE, "n\n")
@@ -320,16 +322,19 @@ class OnOperator(unittest.TestCase):
             return json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec})
 
         logins, demo = ("tls", "scram-sha-512"), {"name": "demo"}
-        listeners = [{"name": name[:3], "port": port, "tls": True, "authentication": {"type": name}} for port, name in enumerate(logins, 9095)]
+        listeners = [{"name": name[:3], "port": port, "tls": True, "authentication": {"type": name}}
+                     for port, name in enumerate(logins, 9095)]
         pathlib.Path("all.yaml").write_text("\n---\n".join([
             resource("CoordinatorEnsemble", "zoo", members=1),
-            resource("KafkaCluster", "demo", ensembleRef={"name": "zoo"}, listeners=[*listeners, {"name": "open", "port": 9097, "tls": True}]),
+            resource("KafkaCluster", "demo", ensembleRef={"name": "zoo"},
+                     listeners=[*listeners, {"name": "open", "port": 9097, "tls": True}]),
             resource("BrokerPool", "brokers", clusterRef=demo, replicas=1, storage={"size": "1Gi"}),
             *(resource("KafkaUser", name, clusterRef=demo, authentication={"type": name}) for name in logins)]))
         start(self, "up", "--dir", "up", "all.yaml")
         eventually(pathlib.Path("up/kubeconfig").exists, PATIENCE, what="the API server runs")
         create = "profile create k --force --kubeconfig up/kubeconfig"
-        for port, option in enumerate(("--kafka-user tls", "--kafka-cluster demo --kafka-user scram-sha-512", "--kafka-cluster demo"), 9095):
+        options = ("--kafka-user tls", "--kafka-cluster demo --kafka-user scram-sha-512", "--kafka-cluster demo")
+        for port, option in enumerate(options, 9095):
             soon(f"{create} {option}", f":{port}")
             soon("brokers list", f"up .*:{port}")
             self.assertNotRegex(millrace("profile show"), "PRIVATE KEY|password=")
