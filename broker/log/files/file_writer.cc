@@ -18,7 +18,7 @@ constexpr std::size_t kQueueCostBytes = 8 << 10;
 constexpr std::size_t kWriteBacksMax = 2;
 constexpr Duration kStallTime = 50ms;
 // Tools that read the files see gathered appends late, so few logs gather only for a short time.
-constexpr Duration kGatherTimeMin = 50ms;
+constexpr Duration kGatherTimeMin = 200ms;
 constexpr Duration kGatherTimePerLog = 20ms;
 constexpr std::uint64_t kDirtyBytesMax = 8 << 20;
 // Many busy logs would use up the requests of a disk to keep that limit. The journal's size bounds them.

@@ -188,7 +188,7 @@ TEST_CASE("A lone record takes one job, and reaches its segment soon", "[journal
     broker.produce(0);
     broker.process->loop.run_until_idle();
     REQUIRE(broker.process->disk.waiting() == 1);
-    broker.run(100ms);
+    broker.run(200ms);
     REQUIRE(broker.log(0).durability().written_end() == 3);
 }
 
