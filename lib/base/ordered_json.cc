@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <numeric>
 
@@ -77,14 +78,22 @@ void append_json(std::string& out, const OrderedJson& value, KeyOrder order) {
 void append_json_string(std::string& out, std::string_view text) {
     constexpr std::string_view kEscaped = "\"\\\b\t\n\f\r";
     constexpr std::string_view kLetters = "\"\\btnfr";
+    static constexpr auto kNeedsEscape = [] {
+        std::array<bool, 256> table{};
+        std::fill_n(table.begin(), 0x20, true);
+        table['"'] = table['\\'] = true;
+        return table;
+    }();
     out += '"';
-    const char* plain = text.begin();  // what needs no escape is appended in one piece
-    for (const char& c : text) {
-        if (static_cast<unsigned char>(c) >= ' ' && c != '"' && c != '\\') {
-            continue;
+    while (true) {
+        const auto* const stop =
+            std::find_if(text.begin(), text.end(), [](unsigned char c) { return kNeedsEscape[c]; });
+        out += std::string_view(text.begin(), stop);
+        if (stop == text.end()) {
+            break;
         }
-        out += std::string_view(plain, &c);
-        plain = &c + 1;
+        const char c = *stop;
+        text = {stop + 1, text.end()};
         if (const std::size_t at = kEscaped.find(c); at != std::string_view::npos) {
             out += '\\';
             out += kLetters[at];
@@ -92,7 +101,6 @@ void append_json_string(std::string& out, std::string_view text) {
             out += fmt::format("\\u{:04X}", static_cast<int>(c));
         }
     }
-    out += std::string_view(plain, text.end());
     out += '"';
 }
 

@@ -76,7 +76,6 @@ constexpr Usage kConsumeUsage{
         "  millrace consume orders --since 1h --filter 'value.total > 100' --json\n",
     .is_everyday = true,
 };
-constexpr std::int32_t kConsumeFetchBytes = 8 << 20;  // from each broker
 
 struct ConsumeChoices {
     std::set<std::string> topics;
@@ -200,9 +199,6 @@ Result<ConsumerPlan> plan_consume(const Options& options, const Config& properti
     plan.create_topic = plan.exclude_internal = false;
     plan.reads_other_partitions = choices.partitions.empty() && !choices.range.to;
     plan.fetch.committed_only |= !properties.is_set("isolation.level");
-    if (!properties.is_set("fetch.max.bytes")) {
-        plan.fetch.max_bytes = kConsumeFetchBytes;
-    }
     if (const auto& from = choices.range.from;
         from || !plan.group || !properties.has("auto.offset.reset")) {
         const bool is_from_end =
@@ -211,7 +207,12 @@ Result<ConsumerPlan> plan_consume(const Options& options, const Config& properti
     }
     AdminSession session(plan.bootstrap, plan.cluster);
     TRY(require_listener(session.runner(), options));
-    TRY(locate_range(session, TRY(chosen_partitions(session, choices)), choices.range, plan));
+    const admin::Partitions partitions = TRY(chosen_partitions(session, choices));
+    if (!properties.is_set("fetch.max.bytes")) {
+        // Small answers reuse their memory, but each fetch also costs time for every partition.
+        plan.fetch.max_bytes = 4096 * std::clamp(static_cast<int>(partitions.size()), 512, 8192);
+    }
+    TRY(locate_range(session, partitions, choices.range, plan));
     if (plan.ends && !plan.group) {
         plan.fetch.reset = kafka::OffsetReset::none;  // a copy must not have a hole
     }
