@@ -94,7 +94,8 @@ class Status(unittest.TestCase):
         dev, _ = self.start("dev", "--port", "9099", until="Ctrl-C ends")
         for words in (), ("--dir", "millrace-dev/"):
             self.assertIn("Healthy: localhost:9099", self.millrace("status", *words))
-        self.assertIn("'millrace dev' run in", self.millrace("up", "--dir", "millrace-dev", status=1))
+        (self.folder / "one.yaml").write_text("apiVersion: millrace.dev/v1alpha1\nkind: CoordinatorEnsemble\nmetadata: {name: zoo}\n")
+        self.assertIn("'millrace dev' run in", self.millrace("up", "one.yaml", "--dir", "millrace-dev", status=1))
         self.millrace("topics", "create", "first", "-b", "localhost:9099")
         _, followed = self.start("events", "-f", until="topic first")
         self.assertEqual(json.loads(self.millrace("events", "-t", "first", "-n", "1", "--since", "1h", "--json"))["topic"], "first")

@@ -29,7 +29,8 @@ def staged(count):
     """The sessions are so long that a broker which hangs stays in the cluster."""
     with tempfile.TemporaryDirectory() as folder:
         zookeeper = Server([BIN / "millrace-coordinator"], f"{folder}/zk", f"{folder}/zk/data")
-        with Cluster(BIN, folder, [*SETTINGS, "zookeeper.session.timeout.ms=40000"], zookeeper=zookeeper, count=count) as cluster:
+        settings = [*SETTINGS, "default.replication.factor=1", "zookeeper.session.timeout.ms=40000"]
+        with Cluster(BIN, folder, settings, zookeeper=zookeeper, count=count) as cluster:
             cluster.start(controller=0)
             yield cluster
 
