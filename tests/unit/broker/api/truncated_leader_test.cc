@@ -22,6 +22,8 @@ struct TruncatedLeader : LoneBroker {
         for (int i = 0; i < 3; ++i) {
             REQUIRE(ask(request(), 8));
         }
+        REQUIRE(log().durability().save_epochs_if_due());
+        disk.run_until_idle();
         REQUIRE(directory->write_checkpoints());
         log().truncate_to(1, [](const Status& status) { REQUIRE(status); });
         for (loop.run_until_idle(); log().is_truncating(); loop.run_until_idle()) {

@@ -232,8 +232,9 @@ TEST_CASE("The dirty pages of the journaled logs of a directory have a bound", "
     for (int round = 0; round < 60; ++round) {
         world.round(1, 6000);
     }
+    world.pass(500ms);
     REQUIRE(dirty_bytes() > 9 << 20);
-    world.pass(1s);
+    world.pass(500ms);
     REQUIRE(dirty_bytes() < 8300 << 10);
 }
 

@@ -142,6 +142,7 @@ TEST_CASE("A write that finds no room waits, and is not acknowledged meanwhile",
     SmallDisk disk;
     disk.refuse_writes_of(GENERATE(".log", "leader-epoch", "/logs"));
     REQUIRE(append(disk.log(), make_batch(), 4).ok());
+    disk.log().durability().note_unsynced({.epochs = true});
     disk.sync();
     disk.run(10s);
     REQUIRE(disk.directory->space().level == SpaceLevel::exhausted);

@@ -89,6 +89,7 @@ TEST_CASE(
     PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
     REQUIRE(append(*log, make_batch({.records = 4})).ok());
     log->set_high_watermark(4);
+    log->durability().save_epochs();
     log->durability().sync_soon();
     world.settle();
     REQUIRE((is_closed ? directory->close() : directory->write_checkpoints()));
@@ -191,6 +192,7 @@ TEST_CASE(
     }
     PartitionLog* log = directory->find(partition_of("t"));
     append(*log, make_batch());
+    log->durability().save_epochs();
     log->durability().sync_soon();
     world.settle();
     REQUIRE(directory->write_checkpoints());
@@ -265,6 +267,8 @@ TEST_CASE("Checkpoints are written by the clock, and only when they changed") {
     REQUIRE(text_of(world, "replication-offset-checkpoint") == "0\n1\nt 0 1\n");
     world.loop.advance(30s);
     world.settle();
+    world.loop.advance(1ms);  // the file of the leader epochs comes first
+    world.settle();
     REQUIRE(text_of(world, "recovery-point-offset-checkpoint") == "0\n1\nt 0 1\n");
     const auto writes = world.files.calls().writes;
     world.loop.advance(120s);
@@ -293,6 +297,7 @@ TEST_CASE("After a truncation nothing may follow before the lower recovery point
     for (int i = 0; i < 3; ++i) {
         append(*log, make_batch());
     }
+    log->durability().save_epochs();
     log->durability().sync_soon();
     world.settle();
     REQUIRE(directory->write_checkpoints());

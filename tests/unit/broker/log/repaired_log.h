@@ -29,6 +29,8 @@ struct RepairedLog : World {
         log->set_high_watermark(log->log_end_offset());
         log->durability().sync_soon();
         settle();
+        log->durability().save_epochs_if_due();  // as before a checkpoint of the recovery point
+        settle();
     }
     // Removes what is superseded, and with more passes the tombstones and the spent markers too.
     void compact(int passes = 3) {
