@@ -133,6 +133,7 @@ class OnAnyCluster:
         pathlib.Path("cut.json").write_text('{"partitions": [{"topic": "letters", "partition": 0, "offset": 1}]}')
         millrace("kafka-delete-records --bootstrap-server 127.0.0.1:9092 --offset-json-file cut.json")
         self.assertEqual(rows("groups describe audit", "total_lag"), [(2,)])
+        millrace("groups seek audit --to end")  # Otherwise `status` reports the deleted record in later tests.
         self.assertEqual(millrace("consume -b 127.0.0.1:9092 --topic letters --partition 0 -o -1 -e"), "c\n")
         refused("consume --brokers 127.0.0.1:9092 --topic leters", "mean letters?")
         refused("topics delete __consumer_offsets", "internal")
