@@ -17,7 +17,10 @@ constexpr std::size_t kJobBytes = 512 << 10;
 constexpr std::size_t kQueueCostBytes = 8 << 10;
 constexpr std::size_t kWriteBacksMax = 2;
 constexpr Duration kStallTime = 50ms;
-// Tools that read the files see gathered appends late, so few logs gather only for a short time.
+// Gathering begins with so many logs, or after so many writes without a pause.
+constexpr std::size_t kGatheredLogsMin = 8;
+constexpr std::uint64_t kGatheredRunMin = 256;
+constexpr Duration kGatheredRunPause = 10s;
 constexpr Duration kGatherTimeMin = 200ms;
 constexpr Duration kGatherTimePerLog = 20ms;
 constexpr std::uint64_t kDirtyBytesMax = 8 << 20;
@@ -79,6 +82,12 @@ void FileWriter::write_later(FileQueue& queue) {
             }
         }
     });
+}
+
+bool FileWriter::pays_to_gather() {
+    x_run_writes = x_loop.now() < x_run_end ? x_run_writes + 1 : 0;
+    x_run_end = x_loop.now() + kGatheredRunPause;
+    return x_run_writes >= kGatheredRunMin || x_gathered.size() >= kGatheredLogsMin;
 }
 
 void FileWriter::pump_soon() {

@@ -41,6 +41,9 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     void write_soon(FileQueue& queue);
     // Drains the queue within kGatherTime.
     void write_later(FileQueue& queue);
+    // Counts a write that could wait. Returns whether there are enough of them to be worth it, since
+    // tools that read the files then see the records late.
+    bool pays_to_gather();
     // Starts the write-back of a file that has so many dirty bytes, in the background. On a busy disk
     // it is left to a later call.
     void write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min);
@@ -85,6 +88,8 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     std::vector<runtime::Task> x_waiters;
     std::vector<std::shared_ptr<Job>> x_jobs;  // the running ones
     std::int64_t x_last_gathered = 0;          // the queues that the last timer has found
+    std::uint64_t x_run_writes = 0;            // that could wait, since the last pause
+    Instant x_run_end{};
     std::size_t x_write_backs = 0;
     bool x_is_pump_scheduled = false;
     runtime::Task x_on_idle;

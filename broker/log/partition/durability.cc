@@ -9,6 +9,7 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/format/tier_mark.h"
 #include "lib/base/limited_log.h"
+#include "lib/kafka/topic_name.h"
 
 namespace millrace::broker::log {
 
@@ -273,9 +274,11 @@ void Durability::start_write() {
     }
     if (!is_awaited && x_may_gather && writer.budget()->may_gather() && progress.may_gather()) {
         writer.write_later(queue);
-    } else {
-        writer.write_soon(queue);
+        if (kafka::is_internal_topic(x_home.partition().topic) || writer.pays_to_gather()) {
+            return;
+        }
     }
+    writer.write_soon(queue);
 }
 
 void Durability::end_turn() {

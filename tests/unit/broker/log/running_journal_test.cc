@@ -182,14 +182,24 @@ TEST_CASE("An empty frame confirms the last append 100 ms after it was written",
     REQUIRE(frames_within(1s) == 0);
 }
 
-TEST_CASE("A lone record takes one job, and reaches its segment soon", "[journal]") {
+TEST_CASE("A few records reach their segment at once, and a long run takes one job for each",
+          "[journal]") {
     Broker broker(1, 8 << 20);
     broker.fill_journal();
+    broker.round();
+    REQUIRE(broker.log(0).durability().written_end() == 3);
+    while (broker.log(0).log_end_offset() < 300) {
+        broker.round();
+    }
+    broker.run(5s);
     broker.produce(0);
     broker.process->loop.run_until_idle();
     REQUIRE(broker.process->disk.waiting() == 1);
-    broker.run(200ms);
-    REQUIRE(broker.log(0).durability().written_end() == 3);
+    broker.run(300ms);
+    REQUIRE(broker.log(0).durability().written_end() == 301);
+    broker.run(10s);
+    broker.round();
+    REQUIRE(broker.log(0).durability().written_end() == 302);
 }
 
 TEST_CASE("The appends of a coordinator are durable at once, and share a write to their segment",
