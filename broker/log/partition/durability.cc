@@ -101,8 +101,13 @@ SyncWork Durability::make_work(const Job* job) const {
     for (const auto& segment : job->closed) {
         std::ranges::move(segment->files_to_sync(true), std::back_inserter(work.files));
     }
-    std::ranges::move(x_segments.active().files_to_sync(x_life.is_closed()),
-                      std::back_inserter(work.files));
+    const Segment& active = x_segments.active();
+    if (x_unsynced.parent && active.size() == 0 && !x_life.is_closed()) {
+        // A new log keeps no descriptor until it gets records.
+        work.small_files.push_back(segment_file_name(active.base_offset(), kLogSuffix));
+    } else {
+        std::ranges::move(active.files_to_sync(x_life.is_closed()), std::back_inserter(work.files));
+    }
     for (const std::int64_t offset : job->snapshots) {
         work.small_files.push_back(segment_file_name(offset, kSnapshotSuffix));
     }
