@@ -21,6 +21,7 @@ constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
 constexpr Duration kParkedFor = 5s;
 constexpr std::size_t kListedBatchesMax = 8192;
 constexpr std::size_t kListingWindow = 4096;
+constexpr std::uint32_t kTinyReadBytesMax = 8 << 10;
 constexpr std::uint32_t kCopiedReadBytesMax = 64 << 10;
 constexpr std::uint64_t kLargeReadBytes = 256 << 10;
 
@@ -197,10 +198,13 @@ bool is_in_page_cache(LogView& view, const ReadRequest& range) {
     return opened && opened->is_cached(begin, bytes);
 }
 
-// Otherwise a stream would have to wake a thread for each short stretch of such a file.
-Status copy_unless_sendable(LogFile& file, Records& records) {
+// Otherwise a socket would read a tiny stretch on the loop, and would have to wake a thread for each
+// short stretch of a file that refuses a ReadPermit.
+Status copy_unless_sendable(LogFile& file, const RecordRequest& request, Records& records) {
+    const bool is_tiny = request.prefers_memory && records.file_bytes <= kTinyReadBytesMax &&
+                         records.file->descriptor() >= 0;
     if (records.file_bytes > kCopiedReadBytesMax ||
-        runtime::ReadPermit(*records.file).is_granted()) {
+        (!is_tiny && runtime::ReadPermit(*records.file).is_granted())) {
         return {};
     }
     const std::size_t size = records.file_bytes;
@@ -248,7 +252,7 @@ Result<Records> collect_records(LogView& view, const RecordRequest& request) {
     records.memory = std::move(parts.memory);
     if (records.file_bytes > 0) {
         records.file = TRY(file.open());
-        TRY(view.may_block() ? copy_unless_sendable(file, records) : Status{});
+        TRY(view.may_block() ? copy_unless_sendable(file, request, records) : Status{});
     }
     return records;
 }
