@@ -165,9 +165,11 @@ int ProducerRun::send_lines(const std::function<Status(std::string_view, std::ui
             input.pause();
         }
     };
-    input.start(
-        [&](std::string_view line) { note(is_broken ? Status() : take(line, ++lines)); },
-        [&](const Status& end) { note(with_context(fmt::format("line {}", lines + 1), end)); });
+    input.start([&](std::string_view line) { note(is_broken ? Status() : take(line, ++lines)); },
+                [&](const Status& end) {
+                    const bool is_numbered = style != LineStyle::java;
+                    note(is_numbered ? with_context(fmt::format("line {}", lines + 1), end) : end);
+                });
     x_runner.run_until([&] {
         if (!x_producer.full()) {
             input.resume();
