@@ -215,7 +215,7 @@ std::uint64_t label_bytes_of(BytesView tail) {
 Result<Lineage> decode_label(BytesView bytes, const ObjectName& name, std::uint64_t object_bytes) {
     const std::size_t size = bytes.size() - std::min(bytes.size(), sizeof(std::uint32_t));
     Lineage one = TRY(decode_manifest(bytes.first(size), name.stamp)).current;
-    if (!one.pages.empty() || one.recent.size() != 1) {
+    if (!one.pages.empty() || one.recent.size() != 1 || label_bytes_of(bytes) != bytes.size()) {
         return inconsistent_list();
     }
     one.recent[0].label_bytes = static_cast<std::uint32_t>(bytes.size());

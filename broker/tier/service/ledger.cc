@@ -134,8 +134,8 @@ Job<Shared<bucket::Manifest>> Ledger::rebuild_manifest(Error loss) {
     co_return fail(
         Errc::not_found,
         fmt::format("{}, and the segments in {} end at offset {} and not at {}{}. Correct "
-                    "millrace.bucket.url, restore the objects, or give the records up "
-                    "with kafka-delete-records.sh",
+                    "millrace.bucket.url, restore the objects, elect a replica that has the "
+                    "records, or give them up with kafka-delete-records.sh",
                     loss.message, url, rebuilt ? rebuilt->end() : start, needed,
                     has_moved ? "; they were written to " + head.url : ""));
 }

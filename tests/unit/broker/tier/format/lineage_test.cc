@@ -266,4 +266,18 @@ TEST_CASE("A new leader goes on from the highest manifest, unless the bucket was
     REQUIRE(manifest_to_continue({}, Stamp{4, 6, 0}) == Stamp{4, 6, 0});
 }
 
+TEST_CASE("A label with any altered byte is refused") {
+    Lineage one = lineage_of(1);
+    RemoteSegment& segment = one.recent.front();
+    const Bytes label = encode_label("t", one);
+    segment.label_bytes = static_cast<std::uint32_t>(label.size());
+    REQUIRE(decode_label(label, segment.name(), segment.object_bytes()));
+    for (std::size_t at = 0; at < label.size(); ++at) {
+        Bytes altered = label;
+        altered[at] ^= std::byte{1};
+        CAPTURE(at);
+        REQUIRE_FALSE(decode_label(altered, segment.name(), segment.object_bytes()));
+    }
+}
+
 }  // namespace lineage_test
