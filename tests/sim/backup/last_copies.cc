@@ -78,8 +78,29 @@ Result<std::int64_t> compare_fetch(Cluster& cluster, const Place& place, std::in
 
 }  // namespace
 
+// The backup keeps deleted records. If an accident has left one only on disks, the order takes its
+// last copy.
 void LastCopies::allow_deletion(const Place& place, std::int64_t below) {
     x_deletable_ends[place] = std::max(x_deletable_ends[place], below);
+    Copies destroyed;
+    for (const auto& [key, damage] : x_damages) {
+        if (is_damaged(key)) {
+            add_batches(as_bytes(damage.before), destroyed);
+        }
+    }
+    Copies intact;
+    for (const auto& [key, bytes] : x_bucket.objects) {
+        if (!is_damaged(key)) {
+            add_batches(as_bytes(bytes), intact);
+        }
+    }
+    std::erase_if(x_backed_up, [&](const Items::value_type& item) {
+        const auto& [bytes, what] = item;
+        kafka::BatchReader reader(as_bytes(bytes));
+        return destroyed.contains(bytes) && !intact.contains(bytes) &&
+               what.contains(fmt::format(" of {} ", place.to_string())) && reader.next() &&
+               reader.batch().base_offset().value() < below;
+    });
 }
 
 LastCopies::Items LastCopies::committed(const Cluster& cluster, const Place& place, Instant time) {
