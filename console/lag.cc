@@ -139,6 +139,10 @@ PartitionLag lag_of(const ClusterState& state, const Group& group,
     } else if (!result.is_stale && !has_left) {
         find_standstill(group, position, *log, state.sampled_at, result);
     }
+    // The consumers of a mirror topic normally run at the source.
+    if (result.hindrance == Hindrance::no_members && state.links.link_of(entry.first.topic)) {
+        result.hindrance = Hindrance::idle;
+    }
     return result;
 }
 

@@ -9,6 +9,7 @@
 #include "console/lag.h"
 #include "console/wording.h"
 #include "lib/kafka/disk_reserve.h"
+#include "lib/kafka/link_terms.h"
 
 namespace millrace::console {
 namespace {
@@ -184,18 +185,30 @@ void add_groups(const ClusterState& state, Problems& found) {
     }
 }
 
+// Returns the worst that a link has, or an empty text.
+std::string link_trouble(const ClusterLink& link) {
+    if (const std::int64_t stopped = stopped_partitions(link); stopped > 0) {
+        return counted(stopped, "stopped partition");
+    }
+    if (!link.problems.empty()) {
+        return counted(std::ssize(link.problems), "problem");
+    }
+    const auto paused = std::ranges::count_if(link.topics, [](const ClusterLink::Topic& topic) {
+        return kafka::link_state_of(topic.state) == kafka::LinkState::paused;
+    });
+    return paused > 0 ? counted(paused, "paused topic") : "";
+}
+
 // One problem for each link. Its page has the others, and the text that comes from the source.
 void add_links(const ClusterState& state, Problems& found) {
     std::int64_t count = 0;
     for (const ClusterLink& link : state.links.all()) {
-        const std::int64_t stopped = stopped_partitions(link);
-        if ((stopped == 0 && link.problems.empty()) || ++count > kNamedMax) {
+        const std::string trouble = link_trouble(link);
+        if (trouble.empty() || ++count > kNamedMax) {
             continue;
         }
         found.push_back({false, "links",
-                         fmt::format("The link {} has {}.", shown_name(link.name),
-                                     stopped > 0 ? counted(stopped, "stopped partition")
-                                                 : counted(std::ssize(link.problems), "problem")),
+                         fmt::format("The link {} has {}.", shown_name(link.name), trouble),
                          link.name});
         advise(found, "Run: millrace link status",
                link.problems.empty() ? "" : link.problems[0].message);

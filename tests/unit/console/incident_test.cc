@@ -311,6 +311,9 @@ TEST_CASE_METHOD(Cluster, "A group without members is a problem only while its l
     REQUIRE(problems().empty());
     REQUIRE(sample(1s, 0, 11, 11) == Hindrance::no_members);
     REQUIRE(problems().starts_with("The group g has no members"));
+    state.links.take(std::vector<ClusterLink>{{.topics = {{.name = "t", .state = "mirroring"}}}},
+                     now);
+    REQUIRE(problems().empty());
     REQUIRE(sample(1s, 5, 12, 12) == Hindrance::none);
 }
 

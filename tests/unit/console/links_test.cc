@@ -62,6 +62,12 @@ TEST_CASE_METHOD(Linked, "A link has its source and its lag, and no other settin
     REQUIRE(show(show_link, {{"name", "other"}})["error"]["kind"] == "not_found");
 }
 
+TEST_CASE_METHOD(Linked, "A cluster is not healthy while the copy of a topic is paused") {
+    link.topics[0].state = "paused";
+    sample();
+    REQUIRE(problems_of(state).at(0).message == "The link old has 1 paused topic.");
+}
+
 TEST_CASE_METHOD(Linked, "A topic is marked as a mirror until its cut-over") {
     const auto [topic_state, mark] = GENERATE(table<std::string, json>(
         {{"mirroring", "old"}, {"promoting", "old"}, {"promoted", {}}, {"failed-over", {}}}));
