@@ -10,6 +10,7 @@
 #include "cli/frame/command.h"
 #include "cli/frame/event_runner.h"
 #include "cli/frame/server_process.h"
+#include "cli/frame/shell_words.h"
 #include "cli/kube/kubectl.h"
 #include "cli/kube/local_mode.h"
 #include "cli/kube/resource_report.h"

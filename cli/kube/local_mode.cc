@@ -119,25 +119,6 @@ std::string tail_after(const std::string& path, std::uintmax_t position, std::ui
     return from == position ? text : text.substr(text.find('\n') + 1);
 }
 
-std::string quoted_for_shell(std::string_view word) {
-    std::string text = "'";
-    for (const char c : word) {
-        text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-    }
-    return text + "'";
-}
-
-std::string shown_path(const std::string& path) {
-    const std::string here = fs::current_path().string() + "/";
-    // A relative path must not be empty or look like an option.
-    const bool is_below = path.starts_with(here) && path != here && path[here.size()] != '-';
-    const std::string shown = is_below ? path.substr(here.size()) : path;
-    const auto is_plain = [](unsigned char c) {
-        return std::isalnum(c) != 0 || std::string_view("/._-+,:@").contains(static_cast<char>(c));
-    };
-    return std::ranges::all_of(shown, is_plain) ? shown : quoted_for_shell(shown);
-}
-
 int operator_pid(const std::string& directory) {
     const int pid = read_pid(directory + "/operator.pid");
     return runs_program(pid, kOperator) ? pid : 0;

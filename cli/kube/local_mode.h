@@ -43,11 +43,6 @@ std::string tail_after(const std::string& path, std::uintmax_t position, std::ui
 // 0 if the file is missing.
 std::uintmax_t size_of_file(const std::string& path);
 
-// The text as one word of a POSIX shell, in single quotes.
-std::string quoted_for_shell(std::string_view word);
-// A path as a user types it into a shell in the working directory: quoted where that is needed.
-std::string shown_path(const std::string& path);
-
 // The operator that works in the directory; 0 when none does.
 int operator_pid(const std::string& directory);
 // Servers of the directory that outlived their operator, brokers first: it was killed, or died.

@@ -14,6 +14,7 @@
 #include "cli/frame/port_user.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/server_process.h"
+#include "cli/frame/shell_words.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kube/demo.h"
 #include "cli/kube/local_api.h"

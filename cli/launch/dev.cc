@@ -17,6 +17,7 @@
 #include "cli/frame/event_runner.h"
 #include "cli/frame/input_file.h"
 #include "cli/frame/server_process.h"
+#include "cli/frame/shell_words.h"
 #include "cli/kube/local_mode.h"
 #include "cli/registry/local_registry.h"
 #include "lib/base/ip_address.h"

@@ -187,7 +187,8 @@ class Bundle {
         const bool is_empty = x_files.empty();
         if (std::ranges::none_of(x_files,
                                  [](auto& file) { return file.first.starts_with("logs/"); })) {
-            x_missing.emplace_back("logs: add those of the servers with --log");
+            x_missing.emplace_back(
+                "logs: add those of the servers with --log, or those of dev or up with --dir");
         }
         const std::string missing = fmt::format("{}", fmt::join(x_missing, "\n"));
         add("missing.txt", missing);

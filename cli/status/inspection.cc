@@ -7,6 +7,7 @@
 
 #include "cli/frame/profiles.h"
 #include "cli/frame/server_process.h"
+#include "cli/frame/shell_words.h"
 #include "cli/kafka/connection/kafka_connection.h"
 #include "cli/kube/local_mode.h"
 #include "console/lag.h"
@@ -26,18 +27,6 @@ constexpr std::int64_t kNewestTimestamp = -3;  // KIP-734
 constexpr Duration kSamplePause = 300ms;
 // A new topic or coordinator leaves gaps for a moment.
 constexpr int kSamplesWithGapsMax = 3;
-
-std::string typed_selector(const Options& options) {
-    std::string selector;
-    for (const std::string name : {"profile", "bootstrap-server", "command-config"}) {
-        const std::string value = options.text_or(name, "");
-        const bool is_typed =
-            name == "bootstrap-server" ? options.cluster_origin().empty() : !is_profile_file(value);
-        selector +=
-            is_typed && !value.empty() ? fmt::format(" --{} {}", name, shown_path(value)) : "";
-    }
-    return selector;
-}
 
 }  // namespace
 

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "cli/frame/progress.h"
+#include "cli/frame/shell_words.h"
 #include "cli/kafka/admin/admin_tool.h"
 #include "cli/kafka/link/copy_back.h"
 #include "cli/kafka/link/link_task.h"
@@ -54,8 +55,11 @@ Result<LinkSettings> complete_settings(const LinkTask& task) {
 
 class LinkCommand {
  public:
-    LinkCommand(AdminSession& session, const LinkTask& task)
-        : x_session(session), x_runner(session.runner()), x_task(task) {}
+    LinkCommand(AdminSession& session, const LinkTask& task, std::string selector)
+        : x_session(session),
+          x_runner(session.runner()),
+          x_task(task),
+          x_selector(std::move(selector)) {}
 
     Status run(const LinkSettings& settings) {
         TRY(x_session.brokers());
@@ -216,7 +220,8 @@ class LinkCommand {
             warn_of("the link goes on creating its topics: {}", created.error().message);
         }
         fmt::print("It copies {}: {}\n'millrace link status {}' shows the progress.\n",
-                   counted(std::ssize(topics), "topic"), some_names(topics), x_task.name);
+                   counted(std::ssize(topics), "topic"), some_names(topics),
+                   x_task.name + x_selector);
         return {};
     }
 
@@ -299,7 +304,7 @@ class LinkCommand {
         print_flushed(
             "The promotion completes when the producers and consumers at the source have stopped.\n"
             "Ctrl-C ends only the waiting; 'millrace link resume {}' calls the promotion off.\n",
-            x_task.name);
+            x_task.name + x_selector);
         const std::vector<std::string> topics = TRY(finish_cut_over(goal));
         fmt::print("Promoted {}\n{}", topics_text(topics),
                    topics.empty() ? "" : "Clients can move to this cluster now.\n");
@@ -355,13 +360,14 @@ class LinkCommand {
     AdminSession& x_session;
     EventRunner& x_runner;
     const LinkTask& x_task;
+    std::string x_selector;  // makes a suggested command address the same cluster
 };
 
 Status run_link_task(const Options& options, const LinkTask& task) {
     const LinkSettings settings =
         task.settings.empty() ? LinkSettings() : TRY(complete_settings(task));
     const auto session = TRY(AdminSession::open(options));
-    return LinkCommand(*session, task).run(settings);
+    return LinkCommand(*session, task, typed_selector(options)).run(settings);
 }
 
 }  // namespace

@@ -228,8 +228,10 @@ Status locate_range(AdminSession& session, const admin::Partitions& partitions,
         const auto moved = std::ranges::find_if(
             starts, [&](const auto& start) { return start.second != from.number; });
         if (from.kind == Bound::Kind::offset && moved != starts.end()) {
-            fmt::print(stderr, "WARNING: {} has no offset {}, and is read from {}.\n",
-                       moved->first.to_string(), from.number, moved->second);
+            fmt::print(
+                stderr,
+                "WARNING: {} has no offset {}, and is read from {}. Each partition starts at its nearest offset.\n",
+                moved->first.to_string(), from.number, moved->second);
         }
         plan.starts.insert(starts.begin(), starts.end());
         return {};

@@ -9,34 +9,55 @@
 namespace millrace::cli {
 namespace {
 
-// It asks all brokers at once, so that only the group's own coordinator has to answer.
-Result<GroupListing> existing_group(VerbCall& call, const std::string& name) {
-    struct Answers {
-        std::vector<Status> ends;
-        std::map<std::string, GroupListing> groups;
-    };
-    const auto answers = std::make_shared<Answers>();
-    const auto brokers = TRY(call.session->brokers());
-    for (const auto& [id, address] : brokers) {
-        admin::list_groups(id).send(call.session->cluster(), [answers](const auto& listed) {
-            answers->ends.push_back(listed ? Status() : fail(listed.error()));
-            for (const auto& one : listed.value_or(admin::ListedGroups())) {
-                answers->groups[one.group_id] = {one.group_id, one.group_state,
-                                                 lower_case(one.group_type), one.protocol_type};
-            }
+struct GroupAnswers {
+    std::map<std::string, GroupListing> groups;
+    std::map<std::int32_t, std::string> missing;  // by broker, why its groups are not known
+
+    Status completeness() const {
+        const auto parts = to_vector<std::string>(missing, [](const auto& one) {
+            return fmt::format("the groups of broker {} are unknown: {}", one.first, one.second);
         });
+        return parts.empty() ? Status()
+                             : fail(Errc::io_error, fmt::to_string(fmt::join(parts, "; ")));
+    }
+};
+
+// Asks all brokers at once. If one group is wanted, only its coordinator has to answer.
+Result<GroupAnswers> ask_for_groups(VerbCall& call, const std::vector<std::string>& states,
+                                    const std::string& wanted) {
+    const auto answers = std::make_shared<GroupAnswers>();
+    const auto brokers = TRY(call.session->brokers());
+    const auto open = std::make_shared<std::size_t>(brokers.size());
+    for (const kafka::BrokerId id : key_vector(brokers)) {
+        const auto take = [answers, open, id](const auto& listed) {
+            --*open;
+            if (!listed) {
+                answers->missing[id.value()] = listed.error().message;
+            }
+            for (const auto& one : listed.value_or(admin::ListedGroups())) {
+                answers->groups[one.group_id] = {
+                    one.group_id, one.group_state.empty() ? "Unknown" : one.group_state,
+                    lower_case(one.group_type), one.protocol_type};
+            }
+        };
+        admin::list_groups(id, states)
+            .send_within(kVerbPatience, call.session->runner().loop(), call.session->cluster(),
+                         take);
     }
     call.session->runner().run_until(
-        [&] { return answers->groups.contains(name) || answers->ends.size() == brokers.size(); });
-    if (const GroupListing* const found = find_value(answers->groups, name)) {
+        [&] { return *open == 0 || (!wanted.empty() && answers->groups.contains(wanted)); });
+    return *answers;
+}
+
+Result<GroupListing> existing_group(VerbCall& call, const std::string& name) {
+    const GroupAnswers answers = TRY(ask_for_groups(call, {}, name));
+    if (const GroupListing* const found = find_value(answers.groups, name)) {
         return *found;
     }
-    for (const Status& end : answers->ends) {
-        TRY(end);
-    }
+    TRY(answers.completeness());
     return fail(Errc::not_found,
                 fmt::format("{}: the group '{}' does not exist{}", cluster_name(call.options), name,
-                            suggestion(name, key_vector(answers->groups))));
+                            suggestion(name, key_vector(answers.groups))));
 }
 
 Result<admin::NewOffsets> stored_offsets(VerbCall& call, const GroupListing& group) {
@@ -72,11 +93,12 @@ ObjectText partition_row(const kafka::TopicPartition& at) {
 }
 
 Status groups_list(VerbCall& call) {
-    for (const auto& group :
-         TRY(list_groups(*call.session, listed_values(call.options, "states")))) {
+    const GroupAnswers answers =
+        TRY(ask_for_groups(call, listed_values(call.options, "states"), ""));
+    for (const auto& [name, group] : answers.groups) {
         call.rows.add(group_row(group).close());
     }
-    return {};
+    return answers.completeness();
 }
 
 // Adds the lag of each partition and their sum, which is unknown if any of them is.

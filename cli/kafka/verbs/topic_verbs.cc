@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/java/java_pattern.h"
 #include "lib/kafka/admin/cluster.h"
+#include "lib/kafka/link_terms.h"
 
 namespace millrace::cli {
 namespace {
@@ -220,6 +221,14 @@ Status topics_delete(VerbCall& call) {
     }
     if (std::ranges::any_of(TRY(topics), &TopicMetadata::is_internal)) {
         return invalid("{} is internal, and the brokers keep their state in it", call.name);
+    }
+    for (const TopicMetadata& topic : *topics) {
+        const std::string name = topic.name.value_or("");
+        if (name == kafka::kSchemasTopic || name.starts_with("__millrace-registry-")) {
+            return invalid(
+                "{} holds the state of the schema registry, without which records cannot be decoded; to delete it anyway, use kafka-topics.sh --delete",
+                name);
+        }
     }
     const bool is_dry = call.options.has("dry");
     std::vector<std::string> problems;

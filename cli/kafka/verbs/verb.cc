@@ -9,9 +9,6 @@
 namespace millrace::cli {
 namespace {
 
-// A person waits, so a cluster that does not answer is reported sooner than a client gives up.
-constexpr Duration kVerbPatience = 10s;
-
 bool is_listed(std::string_view word, std::string_view list) {
     return std::ranges::count(split_text(list, ','), word) > 0;
 }

@@ -6,6 +6,9 @@
 
 namespace millrace::cli {
 
+// A person waits, so a cluster that does not answer is reported sooner than a client gives up.
+inline constexpr Duration kVerbPatience = 10s;
+
 struct VerbCall {
     const Options& options;
     std::unique_ptr<AdminSession> session = {};  // null unless the noun needs brokers

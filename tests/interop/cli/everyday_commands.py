@@ -137,6 +137,9 @@ class OnAnyCluster:
         self.assertEqual(millrace("consume -b 127.0.0.1:9092 --topic letters --partition 0 -o -1 -e"), "c\n")
         refused("consume --brokers 127.0.0.1:9092 --topic leters", "mean letters?")
         refused("topics delete __consumer_offsets", "internal")
+        millrace("topics create __millrace-registry-other")
+        refused("topics delete -r .*-other", "schema registry")
+        millrace("topics --delete --topic __millrace-registry-other")
         with subprocess.Popen([BIN / "millrace", "consume", "letters", "-g", "audit"], stdout=subprocess.DEVNULL) as member:
             try:
                 soon("groups describe audit", "@127.0.0.1")

@@ -104,6 +104,11 @@ class Comparison(Incident):
             broker.process.send_signal(signal.SIGCONT)
             self.checks.check(f"broker {broker.id} hangs, and is named after {seconds:.1f} s",
                               done.returncode == 1 and seconds < 10 and re.search(f"Warning +Broker {broker.id} ", done.stdout), done)
+        broker.process.send_signal(signal.SIGSTOP)
+        done = run("millrace", "groups", "list", "-b", self.cluster.brokers[0].address)
+        broker.process.send_signal(signal.SIGCONT)
+        self.checks.check("the list of groups names the broker that hangs",
+                          done.returncode == 1 and f"groups of broker {broker.id} are unknown" in done.stderr, done)
 
     def servers(self):
         self.hold()
