@@ -490,8 +490,9 @@ Status Compaction::store_output() {
     return sync_folder();
 }
 
+// A directory that somebody has removed is damage of this log, which its queue finds and reports.
 Status Compaction::sync_folder() {
-    return x_files.sync_directory(x_directory);
+    return ignore_missing(x_files.sync_directory(x_directory));
 }
 
 // From here on a crash ends with the new segment. A cut of the log in the meantime takes it away again (drop_segments).
