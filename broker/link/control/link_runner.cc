@@ -30,6 +30,17 @@ bool is_deleted_at_source(const SourceWork* work, const MirrorTopic& topic) {
            optional_value(work->deleted(), topic.name) == topic.record->source_topic_id;
 }
 
+void add_owed_limits(const LinkContext& link, LinkStatus& status) {
+    if (std::ranges::any_of(link.topics(),
+                            [](const MirrorTopic& topic) { return topic.record->owes_limits; })) {
+        status.problems.push_back(
+            {"limits",
+             "some groups or queues had no working coordinator at the cut-over; start its broker. "
+             "Their positions are then lowered to the end of the copy, except those of a queue that "
+             "was consumed in this cluster. Reset such a queue with millrace groups seek, or it may skip new records"});
+    }
+}
+
 }  // namespace
 
 LinkRunner::LinkRunner(const Controls& controls, std::string name, LinkRecord record,
@@ -237,6 +248,7 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
             status.problems.push_back({"brokers", std::move(problem)});
         }
     }
+    add_owed_limits(x_link, status);
     sum_up(status, x_link.record,
            x_work != nullptr && x_work->topics().missing().empty() &&
                ((has_source && !x_link.record.is_paused) || !status.topics.empty()));
