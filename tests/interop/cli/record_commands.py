@@ -126,8 +126,9 @@ def check_saved_lines(cli):
         cli.create(name)
         cli.out(f"produce {name} --json", stdin=data)
         cli.prints(f"consume {name} -e", "k上😀h=1 " * (6000 if name == "utf16" else 2), "-f", r"%k%s%h\n")
-    bad = ['{"value":', '{"vaule":1}', '{"offset":1}', '{"value":1,"value":2}', '{"value_base64":"*"}', '{"value":1,"partition":7}', "7", "{",
-           '{"value":1,"timestamp":"x"}', '{"value":1,"headers":["a"]}', '{"value":"\xe9"}', '{"value":1}\0', f'{{"value":"{"x" * 2**20}"}}']
+    bad = ['{"value":', '{"vaule":1}', '{"offset":1}', '{"value":1,"value":2}', '{"value_base64":"*"}', '{"value":1,"partition":7}',
+           "7", "{", '{"value":1,"timestamp":"x"}', '{"value":1,"headers":["a"]}', '{"value":"\xe9"}', '{"value":1}\0',
+           f'{{"value":"{"x" * 2**20}"}}']
     for line in bad:
         cli.refuses("produce bad --json", 1, "line 3", stdin=f'{{"value":"before"}}\n\n{line}\n{{"value":"after"}}\n'.encode("latin-1"))
     cli.prints("consume bad -e", "before " * len(bad))
@@ -191,7 +192,8 @@ def check_schemas(cli, registry):
 
 def main(binaries):
     settings = ["log.cleaner.backoff.ms=50", "group.initial.rebalance.delay.ms=0", "transaction.state.log.min.isr=1",
-                *(f"{topic}.{key}=1" for topic in ("offsets.topic", "transaction.state.log") for key in ("num.partitions", "replication.factor"))]
+                *(f"{topic}.{key}=1" for topic in ("offsets.topic", "transaction.state.log")
+                  for key in ("num.partitions", "replication.factor"))]
     with contextlib.ExitStack() as stack:
         folder, _, broker = stack.enter_context(pair(binaries / "millrace-coordinator", binaries / "millrace-broker", "records", settings))
         cli = Commands(binaries, broker.address)

@@ -12,9 +12,8 @@ import sys
 import tempfile
 import time
 
-from console_incident import SETTINGS, Incident
-
 from harness.cli_runs import BIN, run
+from harness.faults.incident import SETTINGS, Incident
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks
 from harness.servers.console_process import Console
@@ -134,15 +133,14 @@ def many_partitions(checks):
         for number in range(10):
             cluster.topics("--create", "--topic", f"t{number}", "--partitions", "1000", "--replication-factor", "1").check_returncode()
         eventually(lambda: timed_status(cluster)[0].returncode == 0, 120, 1, what="all partitions serve")
-        done, seconds = min((timed_status(cluster) for _ in range(3)), key=lambda one: one[1])
+        done, seconds = sorted((timed_status(cluster) for _ in range(3)), key=lambda one: one[1])[1]
         checks.check(f"10,000 partitions take {seconds:.2f} s", seconds < 1 and done.returncode == 0 and "10000 in" in done.stdout, done)
 
 
 def main():
     checks = Checks("status_incidents")
     with staged(2) as cluster, Console(BIN, "--bootstrap-server", cluster.addresses, "--zookeeper", cluster.zookeeper.address) as console:
-        both = Comparison(cluster, console, None)
-        both.checks, both.equal = checks, checks.equal
+        both = Comparison(cluster, console, checks)
         for step in both.healthy, both.groups, both.link, both.hanging, both.servers:
             step()
     many_partitions(checks)
