@@ -34,7 +34,7 @@ void add_owed_limits(const LinkContext& link, LinkStatus& status) {
     if (std::ranges::any_of(link.topics(),
                             [](const MirrorTopic& topic) { return topic.record->owes_limits; })) {
         status.problems.push_back(
-            {"limits",
+            {"groups",
              "some groups or queues had no working coordinator at the cut-over; start its broker. "
              "Their positions are then lowered to the end of the copy, except those of a queue that "
              "was consumed in this cluster. Reset such a queue with millrace groups seek, or it may skip new records"});

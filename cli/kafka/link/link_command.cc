@@ -319,9 +319,10 @@ class LinkCommand {
             const LinkViews links = TRY(describe({.with_partitions = true}));
             fmt::print("{}Clients can move to this cluster now. Restart transactional producers.\n",
                        failover_text(links.front(), topics));
-            if (const auto* owed =
-                    find_by(links.front().problems, "limits", &LinkView::Problem::kind)) {
-                warn_of("{}", unicode::visible(owed->message));
+            for (const auto& problem : links.front().problems) {
+                if (problem.kind == "groups") {
+                    warn_of("{}", unicode::visible(problem.message));
+                }
             }
         }
         return {};

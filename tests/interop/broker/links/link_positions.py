@@ -242,8 +242,8 @@ def shortened_mirror(sites, finishes_here=False, state_on=2):
     ahead.stop()
     behind.start()
     west.router.call(CONTROLLER, "ElectLeaders", 2, election_type=1, topic_partitions=[dict(topic="t", partitions=[0])])
-    done = link.run("failover", "--timeout", "60")
-    checks.equal("the failover warns only if it could not lower the queue", "may skip new records" in done.stderr, state_on == 0)
+    output = link.run("failover", "--timeout", "60")
+    checks.equal("the failover warns only if it could not lower the queue", "may skip new records" in output, state_on == 0)
     if state_on == 0:
         ahead.start()
         link.wait(lambda: start_of(west) == [10], "the queue is lowered when its state is back")
