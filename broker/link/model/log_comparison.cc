@@ -30,7 +30,8 @@ jobs::Job<LogSearch::Verdict> LogSearch::judge(std::int64_t at, int count) {
     for (; count > 0 && at < own.end; --count) {
         const FoundBatch ours = CO_TRY(co_await own.batch_at(at));
         if (!ours || ours->next_offset() > source.end) {
-            co_return Verdict{.next = ours ? ours->next_offset() : at + 1};
+            co_return Verdict{.next =
+                                  ours.transform(&log::BatchHeader::next_offset).value_or(at + 1)};
         }
         FoundBatch theirs;
         if (ours->last_offset() >= source.start) {
