@@ -40,6 +40,11 @@ std::int16_t code_for_version(ErrorCode error, std::int16_t version) {
     return wire_code(is_unknown ? ErrorCode::not_leader_or_follower : error);
 }
 
+std::int64_t follower_stored_end(const kafka::FetchRequest::Topic::Partition& asked) {
+    return asked.stored_offset < 0 ? asked.fetch_offset
+                                   : std::min(asked.stored_offset, asked.fetch_offset);
+}
+
 }  // namespace
 
 std::int32_t follower_of(const kafka::FetchRequest& request, std::int16_t version) {
@@ -264,11 +269,8 @@ replica::Partition* FetchReader::admit(const AskedTopic& topic, const AskedParti
     }
     const bool diverges = answer.diverging_epoch.epoch >= 0;
     if (is_follower() && !x_is_noted && !diverges) {
-        const std::int64_t stored = asked.stored_offset < 0
-                                        ? asked.fetch_offset
-                                        : std::min(asked.stored_offset, asked.fetch_offset);
         // A report may have crossed a response, so it does not tell what the follower has received.
-        served.partition->fetched(x_follower, stored, asked.log_start_offset,
+        served.partition->fetched(x_follower, follower_stored_end(asked), asked.log_start_offset,
                                   x_request.is_report ? log::kNoLimit : asked.fetch_offset);
     }
     if (may_read_followers()) {
