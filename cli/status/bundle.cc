@@ -96,9 +96,9 @@ void hide_free_values(json& value, bool is_annotations = false) {
 }
 
 Result<std::string> log_tail(const std::string& path) {
-    const std::string text = size_of_file(path) > kLogTailBytes && std::ifstream(path)
-                                 ? tail_after(path, 0, kLogTailBytes)
-                                 : TRY(read_input_file(path));
+    std::string text = size_of_file(path) > kLogTailBytes && std::ifstream(path)
+                           ? tail_after(path, 0, kLogTailBytes)
+                           : TRY(read_input_file(path));
     if (text.contains('\0')) {
         return fail(Errc::invalid_argument, path + " is not text, and may hold records");
     }

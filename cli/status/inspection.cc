@@ -318,7 +318,7 @@ std::vector<console::PlacedEvent> Inspection::next_events(kafka::DescribeEventsR
     bool has_more = true;
     for (int page = 0; page < kPagesMax && std::exchange(has_more, false); ++page) {
         auto answers = x_runner.await<console::ClusterEvents>(
-            [&](auto then) { x_timeline.collect(request, state(), x_read_events, then); });
+            [&](const auto& then) { x_timeline.collect(request, state(), x_read_events, then); });
         for (auto& [id, answer] : answers) {
             if (!answer.gap.empty()) {
                 gaps.insert(answer.warning(id));

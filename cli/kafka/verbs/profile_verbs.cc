@@ -137,7 +137,7 @@ Status add_profile_row(VerbCall& call, const std::string& name) {
 }
 
 Result<std::string> named_or_current(const std::string& given) {
-    const std::string name = given.empty() ? TRY(current_profile()) : given;
+    std::string name = given.empty() ? TRY(current_profile()) : given;
     TRY(name.empty() ? invalid("no profile is in use; see 'millrace profile list'")
                      : check_profile_exists(name));
     return name;

@@ -64,7 +64,7 @@ class SchemaVerbs {
         const std::string target = x_path +
                                    (x_call.options.has("schema-version") ? version_path() : "") +
                                    (x_call.options.has("permanent") ? "?permanent=true" : "");
-        TRY(ask([&](auto then) { x_client->remove(target, then); }));
+        TRY(ask([&](const auto& then) { x_client->remove(target, then); }));
         x_call.rows.add(row()
                             .text("status", "deleted")
                             .text("registry", x_client->settings().shown_urls())
@@ -89,7 +89,7 @@ class SchemaVerbs {
                             read_json(TRY(x_runner.await<Result<std::string>>(start))));
     }
     Result<nlohmann::json> get(const std::string& target) {
-        return ask([&](auto then) { x_client->get(target, then); });
+        return ask([&](const auto& then) { x_client->get(target, then); });
     }
     Result<nlohmann::json> post_schema(const std::string& target) {
         const auto file = x_call.options.text("schema");
@@ -102,7 +102,7 @@ class SchemaVerbs {
         ObjectText body;
         body.text("schemaType", upper_case(x_call.options.text_or("type", usual)));
         body.text("schema", TRY(parse_input_file(*file, decode_saved_text)));
-        return ask([&](auto then) { x_client->post(target, body.close(), then); });
+        return ask([&](const auto& then) { x_client->post(target, body.close(), then); });
     }
 
     VerbCall& x_call;

@@ -167,11 +167,12 @@ std::map<kafka::TopicPartition, std::int64_t> known_offsets(
     led.erase(-1);
     std::map<kafka::TopicPartition, std::int64_t> offsets;
     for (const auto& [leader, partitions] : led) {
-        const auto found = session.runner().await<Result<admin::FoundOffsets>>([&](auto then) {
-            admin::list_offsets(kafka::BrokerId(leader), partitions, {.timestamp = timestamp})
-                .retries(1)
-                .send_within(kVerbPatience, session.runner().loop(), session.cluster(), then);
-        });
+        const auto found =
+            session.runner().await<Result<admin::FoundOffsets>>([&](const auto& then) {
+                admin::list_offsets(kafka::BrokerId(leader), partitions, {.timestamp = timestamp})
+                    .retries(1)
+                    .send_within(kVerbPatience, session.runner().loop(), session.cluster(), then);
+            });
         if (const Status all = found ? admin::check_all(*found) : fail(found.error()); !all) {
             fmt::print(stderr, "WARNING: Offsets on broker {} are unknown: {}\n", leader,
                        all.error().message);
