@@ -17,7 +17,13 @@ namespace millrace::rebalance {
 void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then,
              bool with_directories = false);
 
-// Adds the traffic of the partitions (traffic.h). When brokers do not answer, the snapshot comes back without it.
+// Adds the load that the brokers have measured, with one request to each. If one of them does not
+// tell it, the snapshot only gains a load_problem.
+void observe_load(kafka::ClusterClient& client, Snapshot snapshot,
+                  std::function<void(Snapshot)> then);
+
+// The same, but falls back to an estimate (traffic.h), which takes many requests. When brokers do
+// not answer those either, the snapshot comes back without traffic.
 void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
                      std::function<void(Snapshot)> then);
 

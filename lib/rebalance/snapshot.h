@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/time.h"
 #include "lib/kafka/ids.h"
 
 namespace millrace::rebalance {
@@ -41,10 +42,23 @@ struct Directory {
 using Directories = std::map<std::string, Directory>;                 // by path
 using DirectoryMoves = std::map<kafka::TopicPartition, std::string>;  // to this path
 
+// What a broker has done for clients, a second. Replication and moves are not part of it.
+struct Load {
+    std::int64_t bytes_in = 0;
+    std::int64_t bytes_out = 0;
+    double requests = 0;
+    // The share of the time, from 0 to 1, in which its event loop worked. It is absent during a
+    // move, and begins anew after a move or an election.
+    std::optional<double> busy{};
+};
+
 struct Broker {
     std::string rack;             // empty: none
     std::vector<Space> spaces{};  // of the log directories that report theirs
     Directories directories{};    // only where they were asked for
+    Load load{};                  // over the window
+    Load recent{};                // over a fifteenth of the window
+    Duration covered{};           // how much of the window all of `load` covers
 };
 
 struct Partition {
@@ -55,13 +69,25 @@ struct Partition {
     std::int64_t bytes = 0;                          // of its largest replica
     std::map<std::int32_t, std::int64_t> log_bytes;  // by broker
     std::int64_t bytes_in = 0;                       // a second, from producers
-    std::int64_t bytes_out = 0;                      // a second, to consumers
+    std::int64_t bytes_out = 0;                      // a second, to consumers of the leader
+    // A second, to consumers that read from a follower, by broker. An election does not move it.
+    std::map<std::int32_t, std::int64_t> follower_bytes_out{};
+    double requests = 0;  // a second: appends, and reads of consumers that returned records
+    // How much of the window the rates cover: less after a restart or a move. An election loses
+    // nothing, and a new topic counts as idle before its creation.
+    Duration covered{};
 };
 
 struct Snapshot {
     std::map<std::int32_t, Broker> brokers;  // those that are registered
     std::map<kafka::TopicPartition, Partition> partitions;
-    bool has_traffic = false;  // bytes_in and bytes_out were measured
+    bool has_traffic = false;  // the partitions have bytes_in and bytes_out
+    // The brokers have counted the load. Otherwise those two are estimates, and the rest is unset.
+    bool is_measured = false;
+    Duration window{};  // the longest millrace.load.window.ms of the brokers that told theirs
+    // Why the load is not measured, or does not cover a whole window everywhere. While this is not
+    // empty, the rates may be shown to a person, but nothing should act on them unasked.
+    std::string load_problem{};
 };
 
 // A change of one partition. With the same brokers on both sides it only changes the leader.
