@@ -14,6 +14,9 @@ struct Limits {
     std::int64_t throttle = 0;  // bytes a second that a broker sends, and fetches; 0: no limit
     std::int64_t moves_per_broker =
         5;  // copies that a broker sends or receives at once; at least 1
+    // The throttle is a default, not a user's choice. It rises above what is written to the moving
+    // partitions, and falls towards that while other replicas are behind.
+    bool adapts = false;
 };
 
 // The settings of a replication throttle (KIP-73).
@@ -42,6 +45,7 @@ struct Step {
     std::size_t done = 0;
     std::int64_t bytes_left = 0;
     std::string waiting_for;  // why one of the moves cannot go on; empty: all can
+    std::string warning;      // that the throttle may be too low for the moves to end
 };
 
 // throttle_set: the rate of the last Changes::throttle that was carried out; 0 at first. The plan is complete when done counts all
