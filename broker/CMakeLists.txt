@@ -6,6 +6,7 @@ add_subdirectory(journal)
 add_subdirectory(log)
 add_subdirectory(tier/format)
 add_subdirectory(backup/format)
+add_subdirectory(load)
 add_subdirectory(replica)
 add_subdirectory(link/partition)
 add_subdirectory(group)
@@ -31,6 +32,6 @@ millrace_binary(millrace-broker
   LINK lib_base lib_java lib_runtime lib_tls lib_kafka broker_settings broker_api broker_network broker_cluster
     broker_server broker_admin
   PRIVATE_LINK CLI11::CLI11
-  FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_replica broker_link_partition
+  FIRST lib_base lib_wire lib_runtime lib_kafka lib_kafka_client lib_tls lib_zk broker_journal broker_log broker_load broker_replica broker_link_partition
     broker_group broker_txn broker_queue_state broker_queue broker_quota broker_acl broker_metadata broker_controller broker_drivers broker_api
     broker_network)

@@ -10,6 +10,7 @@
 #include "broker/api/call/links.h"
 #include "broker/tier/service/tier_service.h"
 #include "lib/runtime/process_figures.h"
+#include "lib/runtime/processors.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -379,6 +380,9 @@ void MetricsPage::write_process(runtime::MetricText& out) {
     out.text() += x_process.to_prometheus_text();
     out.single("millrace_broker_loop_cpu_seconds_total", "CPU time of the event loop.",
                process.thread_cpu_seconds);
+    out.single("millrace_broker_loop_busy_seconds_total",
+               "Time in which the event loop worked or waited for a CPU.",
+               runtime::thread_busy_time() / 1.0s);
     const runtime::LoopMonitor& monitor = x_node.loop().monitor();
     out.family("millrace_broker_loop_longest_turn_seconds",
                "The longest recent turn of the event loop. All requests wait during a turn.");

@@ -9,6 +9,7 @@
 #include "broker/drivers/group_service.h"
 #include "broker/drivers/transaction_service.h"
 #include "lib/kafka/api_table.h"
+#include "lib/runtime/processors.h"
 
 namespace millrace::broker::server {
 namespace {
@@ -205,6 +206,21 @@ void write_counters(const replica::Statistics& statistics, runtime::MetricText& 
                "Changes of an ISR that the controller refused.", statistics.failed_isr_updates);
 }
 
+void write_hot_partitions(const replica::Surroundings& around, runtime::MetricText& out) {
+    constexpr std::ptrdiff_t kShownMax = 5;
+    const auto rate = [](const kafka::BrokerLoad::Replica& row) {
+        return row.recent.bytes_in + row.recent.bytes_out + row.recent.follower_bytes_out;
+    };
+    auto rows = around.load->report(around.loop.now(), runtime::thread_busy_time()).replicas;
+    const auto end = rows.begin() + std::min(kShownMax, std::ssize(rows));
+    std::ranges::partial_sort(rows, end, std::greater(), rate);
+    out.family("millrace_broker_hot_partition_bytes_per_second",
+               "Recent bytes from and to clients, for the five busiest replicas.");
+    for (auto row = rows.begin(); row != end; ++row) {
+        out.sample(runtime::partition_labels(row->topic, row->partition), rate(*row));
+    }
+}
+
 struct RequestTime {
     std::string_view name;
     runtime::RecentLatency api::ApiStatistics::* latency;
@@ -333,6 +349,7 @@ std::vector<Row> read_rows(const api::Services& services) {
 LongSeries write_service_metrics(const api::Services& services, runtime::MetricText& out) {
     write_requests(services.requests, services.loop.now(), out);
     write_waiting(services.requests, out);
+    write_hot_partitions(services.replicas.surroundings(), out);
     write_queue_metrics(services.queues, out);
     write_group_metrics(services.groups.core(), out);
     write_transactions(services.transactions.core(), services.loop.wall_now(), out);

@@ -1,1 +1,1 @@
-millrace_module(LINK lib_base lib_runtime lib_wire lib_kafka lib_kafka_client broker_events broker_log)
+millrace_module(LINK lib_base lib_runtime lib_wire lib_kafka lib_kafka_client broker_events broker_load broker_log)

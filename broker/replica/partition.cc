@@ -39,6 +39,9 @@ Result<bool> Partition::apply(const Leadership& leadership) {
     const bool goes_on = led && leadership.leader_epoch - 1 == x_leadership.leader_epoch;
     const bool is_new_isr = leadership.partition_epoch > x_leadership.partition_epoch;
     x_leadership = leadership;
+    if (leadership.leader >= 0) {
+        x_load.note_role(id(), leads(), !leadership.adding.empty() || !leadership.removing.empty());
+    }
     x_log.durability().set_has_followers(leads() && leadership.replicas.size() > 1);
     x_log.set_only_replica(leadership.replicas.size() == 1);
     log::judge_gaps(x_log);
@@ -173,6 +176,7 @@ log::AppendResult Partition::append_copied(BytesView records, const SharedBytes&
         x_log.append_as_follower(records, x_leadership.leader_epoch, owner, records.size());
     if (result.ok() && !result.duplicate) {
         x_meter.add(TopicCounter::bytes_in, records.size());
+        x_load.count_append(id(), records.size());
         x_meter.add(TopicCounter::messages_in,
                     static_cast<std::uint64_t>(result.last_offset - result.first_offset + 1));
         store_soon();
@@ -204,6 +208,7 @@ void Partition::count_append(const log::AppendResult& result, std::size_t bytes)
         x_meter.add(TopicCounter::failed_produce_requests);
     } else if (!result.duplicate) {
         x_meter.add(TopicCounter::bytes_in, bytes);
+        x_load.count_append(id(), bytes);
         x_meter.add(TopicCounter::messages_in,
                     static_cast<std::uint64_t>(result.last_offset - result.first_offset + 1));
     }

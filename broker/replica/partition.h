@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/events/event.h"
+#include "broker/load/load_table.h"
 #include "broker/log/partition/partition_log.h"
 #include "broker/replica/hold.h"
 #include "broker/replica/leader.h"
@@ -42,6 +43,7 @@ struct Surroundings {
     std::function<bool(const Partition&)> awaits_bucket = nullptr;
     std::shared_ptr<Hold> hold = std::make_shared<Hold>();
     events::Sink events = {};
+    std::shared_ptr<load::LoadTable> load = std::make_shared<load::LoadTable>(900s, Instant(), 0s);
 };
 
 // What a partition can have to tell. A new leadership is told to all who wait.
@@ -142,6 +144,7 @@ class Partition {
     }
 
     TopicMeter& meter() { return x_meter; }
+    void count_consumed(std::uint64_t bytes) { x_load.count_read(id(), bytes, leads()); }
     // Of a follower: records that its leader had committed at the last fetch and that are not here.
     std::int64_t follower_lag() const { return follows() ? x_follower_lag : 0; }
     // Of a follower: committed offsets that it keeps although its leader lacks them.
@@ -196,6 +199,7 @@ class Partition {
     Leadership x_leadership;
     Leader x_leader;
     TopicMeter x_meter;
+    load::ReplicaLoad x_load{*x_around.load};
     std::unique_ptr<DivergentTail> x_tail;
     Instant x_needed_until{};
     bool x_has_fresh_watermark = false;

@@ -1,16 +1,34 @@
 #include "broker/server/service_options.h"
 
 #include "broker/settings/protocol_version.h"
+#include "lib/runtime/processors.h"
 
 namespace millrace::broker::server {
+namespace {
+
+// Moves the window of the table for as long as the table lives.
+void schedule_load_step(runtime::Loop& loop, const std::shared_ptr<load::LoadTable>& table) {
+    loop.run_after(table->step_length(), [&loop, weak = std::weak_ptr(table)] {
+        if (const auto living = weak.lock()) {
+            living->end_step(loop.now(), runtime::thread_busy_time());
+            schedule_load_step(loop, living);
+        }
+    });
+}
+
+}  // namespace
 
 replica::Surroundings replica_surroundings(const settings::BrokerSettings& settings,
                                            std::int32_t broker_id, runtime::Loop& loop) {
+    const auto table = std::make_shared<load::LoadTable>(settings.load_window, loop.now(),
+                                                         runtime::thread_busy_time());
+    schedule_load_step(loop, table);
     return {.loop = loop,
             .broker_id = broker_id,
             .durability = settings.flush_before_ack ? replica::Durability::synced
                                                     : replica::Durability::page_cache,
-            .lag_max = settings.replica_lag_max};
+            .lag_max = settings.replica_lag_max,
+            .load = table};
 }
 
 replica::Replication::Options replication_options(const settings::BrokerSettings& settings,

@@ -155,6 +155,7 @@ struct BrokerSettings {
     Duration share_cold_snapshot_interval{};
 
     // replication
+    Duration load_window{};
     Duration replica_lag_max{};
     Duration replica_fetch_wait_max{};
     Duration replica_fetch_pause_max{};

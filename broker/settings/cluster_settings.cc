@@ -145,6 +145,12 @@ std::vector<Setting> controller_settings() {
 
 std::vector<Setting> replication_settings() {
     return {
+        {.name = "millrace.load.window.ms",
+         .type = T::int32,
+         .fallback = "900000",
+         .min = 1500,
+         .into = into_millis<&BrokerSettings::load_window>,
+         .doc = "The time over which the load is measured for rebalancing and scaling"},
         {.name = "replica.lag.time.max.ms",
          .type = T::int64,
          .fallback = "30000",

@@ -197,9 +197,7 @@ void add_commits(Survey& survey, const std::string& group, Sequence& sequence) {
     });
 }
 
-}  // namespace
-
-void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
+void observe_offsets(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
                      std::function<void(Snapshot)> then) {
     constexpr std::int64_t kMillisPerSecond = 1000;
     const auto survey = std::make_shared<Survey>(std::move(snapshot));
@@ -227,6 +225,45 @@ void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime n
                       });
     }
     sequence->next();
+}
+
+}  // namespace
+
+void observe_load(kafka::ClusterClient& client, Snapshot snapshot,
+                  std::function<void(Snapshot)> then) {
+    const auto held = std::make_shared<Snapshot>(std::move(snapshot));
+    const auto loads = std::make_shared<std::map<std::int32_t, kafka::BrokerLoad>>();
+    const auto sequence = std::make_shared<Sequence>(
+        client, [held, loads, then = std::move(then)](const Status& read) {
+            if (read) {
+                add_measured_load(*loads, *held);
+            } else {
+                held->load_problem = "cannot read the load: " + read.error().message;
+            }
+            then(std::move(*held));
+        });
+    for (const auto& [id, broker] : held->brokers) {
+        // The request names no topics, so the answer lists no logs.
+        sequence->add(admin::make_call<kafka::BrokerLoad>(
+                          kafka::BrokerId(id), kafka::DescribeLogDirsRequest{.with_load = true},
+                          &kafka::DescribeLogDirsResponse::load),
+                      [loads, id](const auto& load) -> Status {
+                          (*loads)[id] = TRY(with_context(fmt::format("broker {}", id), load));
+                          return {};
+                      });
+    }
+    sequence->next();
+}
+
+void observe_traffic(kafka::ClusterClient& client, Snapshot snapshot, WallTime now,
+                     std::function<void(Snapshot)> then) {
+    if (snapshot.is_measured) {
+        then(std::move(snapshot));
+        return;
+    }
+    observe_load(client, std::move(snapshot), [&client, now, then = std::move(then)](Snapshot got) {
+        got.is_measured ? then(std::move(got)) : observe_offsets(client, std::move(got), now, then);
+    });
 }
 
 void observe(kafka::ClusterClient& client, std::function<void(Result<Snapshot>)> then,

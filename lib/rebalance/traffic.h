@@ -1,11 +1,16 @@
-// Estimates the traffic of partitions from their offsets, so that any Kafka tells it at once. Pure.
+// The traffic of partitions: as the brokers have measured it, or estimated from offsets. Pure.
 #pragma once
 
+#include "lib/kafka/log_dirs.h"
 #include "lib/rebalance/snapshot.h"
 
 namespace millrace::rebalance {
 
-// Traffic is the mean over so many seconds before now.
+// Adds the answers of the brokers, by their ids, to a snapshot without traffic. If an answer is
+// missing or absurd, the snapshot only gains a load_problem.
+void add_measured_load(const std::map<std::int32_t, kafka::BrokerLoad>& loads, Snapshot& snapshot);
+
+// An estimate is the mean over so many seconds before now.
 inline constexpr std::int64_t kTrafficSeconds = 600;
 
 // Offsets of one partition; -1: unknown.

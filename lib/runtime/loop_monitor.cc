@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "lib/base/limited_log.h"
+#include "lib/runtime/processors.h"
 
 namespace millrace::runtime {
 namespace {
+
+thread_local Duration time_in_turns{};
 
 LoopMonitor*& current_monitor() {
     thread_local LoopMonitor* monitor = nullptr;
@@ -31,6 +34,11 @@ void LoopMonitor::note_turn(Instant end, Duration length) {
     Second& second = x_seconds.at(static_cast<std::size_t>(number) % x_seconds.size());
     second = {number, second.number == number ? std::max(second.longest, length) : length};
     x_last_turn_end = end;
+    time_in_turns += length;
+}
+
+Duration thread_busy_time() {
+    return time_in_turns;
 }
 
 Duration LoopMonitor::longest_turn(Instant now, std::size_t seconds) const {

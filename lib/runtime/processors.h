@@ -10,5 +10,7 @@ unsigned available_processors();
 
 // CPU time of the calling thread, user and system. A system call.
 Duration thread_cpu_time();
+// The time that the calling thread has spent in turns of a loop, including waits for a CPU.
+Duration thread_busy_time();
 
 }  // namespace millrace::runtime

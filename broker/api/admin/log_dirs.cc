@@ -10,6 +10,7 @@
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/settings/cordon.h"
+#include "lib/runtime/processors.h"
 
 namespace millrace::broker::api {
 namespace {
@@ -252,20 +253,25 @@ void handle_describe_log_dirs(Services& services, DescribeLogDirsRequest request
     replica::ReplicaSet& replicas = services.replicas;
     const bool is_cordoned =
         settings::cordoned_brokers(services.config.in_force()).contains(services.broker_id);
-    log::refresh_space(replicas.directories(), [&replicas, asked = read_asked(request), is_cordoned,
-                                                call, with_bucket = request.with_bucket] {
-        DescribeLogDirsResponse response;
-        for (log::LogDirectory* directory : replicas.directories()) {
-            response.results.push_back(describe_log_dir(replicas, *directory, asked));
-            response.results.back().is_cordoned = is_cordoned;
-            if (with_bucket) {
-                response.results.back().reserve_bytes =
-                    static_cast<std::int64_t>(directory->space().reserve_bytes);
-                describe_remote_parts(*directory, response.results.back());
+    log::refresh_space(
+        replicas.directories(), [&replicas, asked = read_asked(request), is_cordoned, call,
+                                 with_bucket = request.with_bucket, with_load = request.with_load] {
+            DescribeLogDirsResponse response;
+            if (with_load) {
+                const replica::Surroundings& around = replicas.surroundings();
+                response.load = around.load->report(around.loop.now(), runtime::thread_busy_time());
             }
-        }
-        call.respond(response);
-    });
+            for (log::LogDirectory* directory : replicas.directories()) {
+                response.results.push_back(describe_log_dir(replicas, *directory, asked));
+                response.results.back().is_cordoned = is_cordoned;
+                if (with_bucket) {
+                    response.results.back().reserve_bytes =
+                        static_cast<std::int64_t>(directory->space().reserve_bytes);
+                    describe_remote_parts(*directory, response.results.back());
+                }
+            }
+            call.respond(response);
+        });
 }
 
 void handle_describe_producers(Services& services, kafka::DescribeProducersRequest request,

@@ -261,7 +261,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
             read.partition->meter().add(
                 is_follower() ? TopicCounter::replication_bytes_out : TopicCounter::bytes_out,
                 read.bytes);
-            if (is_follower() && read.bytes > 0) {
+            if (!is_follower() && x_request.replica_id != replica::kAnyReplicaReader) {
+                read.partition->count_consumed(read.bytes);
+            } else if (is_follower() && read.bytes > 0) {
                 x_services.replication.throttles().leader.record(read.partition->id(), read.bytes,
                                                                  x_services.loop.now());
             }

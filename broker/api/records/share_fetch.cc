@@ -271,6 +271,7 @@ bool ShareFetch::acquire() {
                             std::move(records.memory)});
         bytes += records.size;
         partition->meter().add(replica::TopicCounter::bytes_out, records.size);
+        partition->count_consumed(records.size);
         subscription.note_served();
         x_session->last_served = entry->first;
     }

@@ -1,0 +1,1 @@
+millrace_module(LINK lib_base lib_kafka)
