@@ -220,11 +220,15 @@ std::optional<AppendResult> refuse_by_size(const LogParts& log, const BatchHeade
 }
 
 // A restore can take a log past the epochs of a cut-over before it has a batch in them. It then still
-// knows the producers of the link's source, whose ids this cluster may use too. A retry keeps its time.
-bool is_retry_of(const ProducerBatch& known, LogParts& log, std::int32_t leader_epoch,
+// knows the producers of the link's source, whose low ids this cluster may use too. Only then does
+// the time count, which LogAppendTime and compaction change. A deleted batch has no epoch.
+bool is_retry_of(const ProducerBatch& known, LogParts& log, const BatchHeader& batch,
                  std::int64_t timestamp) {
-    return known.timestamp == timestamp ||
-           log.epochs().epoch_at(known.last_offset) / kCutOverStep == leader_epoch / kCutOverStep;
+    constexpr std::int64_t kApartIdMin = std::int64_t{1} << 48;  // see ProducerIdBlocks::keep_apart
+    const std::int32_t epoch = log.epochs().epoch_at(known.last_offset);
+    const auto cut_over = epoch < 0 ? log.producers().state().cut_over() : epoch / kCutOverStep;
+    return batch.producer_id >= kApartIdMin || cut_over == batch.leader_epoch / kCutOverStep ||
+           known.timestamp == timestamp;
 }
 
 AppendResult not_stored(LogParts& log, const Status& done) {
@@ -289,7 +293,7 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
             return refuse_append(log, verdict.error, verdict.message);
         }
         if (verdict.duplicate &&
-            is_retry_of(*verdict.duplicate, log, append.leader_epoch, valid.max_timestamp)) {
+            is_retry_of(*verdict.duplicate, log, checked, valid.max_timestamp)) {
             return repeated(log, *verdict.duplicate);
         }
     }
