@@ -282,7 +282,7 @@ void Node::make_services() {
                                                                x_metadata, *x_groups, x_features);
     x_queues = std::make_unique<queue::Queues>(
         x_runtime.loop, *x_replicas, x_config.groups(),
-        std::bind_front(&api::ShareStateClient::submit, &x_share->client()));
+        [this](auto request, auto done) { x_links->submit(std::move(request), std::move(done)); });
     x_features.add({.feature = kafka::Feature::share,
                     .on_level = [this] { x_queues->set_levels(x_features.levels()); }});
     if (!settings().authorizer.empty()) {

@@ -122,10 +122,14 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     }
 
     // Two brokers' clocks decide only within the epoch that the coordinator had at the cut-over.
-    // A queue has no commits, so it is lowered only if the link has put it beyond the limit.
+    // A queue has no commits, so the link must have set it, or a leader of the mirror loaded it.
     bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
         if (!work.commits.contains(own.at)) {
-            return own.linked <= limit.offset;
+            const auto* now = x_services.metadata.partition(limit.topic, limit.partition);
+            const std::int32_t then = own.leader_epoch;  // 0 after a reset
+            return own.linked <= limit.offset &&
+                   (then <= 0 || now == nullptr ||
+                    then / log::kCutOverStep >= now->leader_epoch / log::kCutOverStep);
         }
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
         const auto index = static_cast<std::size_t>(home.partition.value());
@@ -254,10 +258,10 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
             work->note(got.error);
             position.own.offset = got.state.start_offset;
             position.has_finished = got.state.delivery_complete_count > 0;
-            if (request.operation == Operation::read) {
-                position.has_finished &=
-                    !got.state.batches.empty() &&
-                    got.state.batches.back().last_offset >= x_limits.at(at).offset;
+            position.own.leader_epoch = is_cut_over ? got.state.leader_epoch : -1;
+            if (request.operation == Operation::read) {  // its answer has no count and no epoch
+                position.own.leader_epoch = request.state.leader_epoch;
+                position.has_finished = finished_end(got.state) > x_limits.at(at).offset;
             } else if (is_cut_over && position.has_finished) {
                 return read_state(work, at, {Operation::read, request.key, got.state}, done);
             }

@@ -36,8 +36,8 @@ void add_owed_limits(const LinkContext& link, LinkStatus& status) {
         status.problems.push_back(
             {"groups",
              "some groups or queues had no working coordinator at the cut-over; start its broker. "
-             "Their positions are then lowered to the end of the copy, except those of a queue that "
-             "was consumed in this cluster. Reset such a queue with millrace groups seek, or it may skip new records"});
+             "Their positions are then lowered to the end of the copy. If the link is deleted before "
+             "that, they may skip new records"});
     }
 }
 

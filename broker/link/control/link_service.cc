@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "broker/drivers/share_service.h"
 #include "broker/link/control/link_control.h"
+#include "broker/link/partition/seal.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/log.h"
@@ -100,16 +102,31 @@ class BrokerLinks final : public LinkService {
         if (stored_record(topic) == nullptr) {
             return log::MirrorRole::none;
         }
-        const auto found = x_mirrors.records().find(topic);
-        return found == x_mirrors.records().end() ? log::MirrorRole::read_only
-                                                  : found->second->role();
+        const auto record = value_or(x_mirrors.records(), topic, {});
+        return record == nullptr ? log::MirrorRole::read_only : record->role();
     }
 
     std::int32_t epoch_floor(const std::string& topic) const override {
-        const auto found = x_mirrors.records().find(topic);
-        return found == x_mirrors.records().end() || stored_record(topic) == nullptr
-                   ? 0
-                   : found->second->epoch_floor;
+        const auto record = value_or(x_mirrors.records(), topic, {});
+        return record == nullptr || stored_record(topic) == nullptr ? 0 : record->epoch_floor;
+    }
+
+    // A load would store the new leader epoch, so older state is first read in its own epoch.
+    void submit(share_state::Request request, api::ShareStateClient::Done done) override {
+        using enum share_state::Operation;
+        api::ShareStateClient& client = x_services.share.client();
+        const auto own = request.operation == read ? owed_cut_over(request.key) : std::nullopt;
+        if (!own || request.state.leader_epoch < own->epoch) {
+            return client.submit(std::move(request), std::move(done));
+        }
+        const auto load = [=, &client, end = own->start_offset](const share_state::Outcome& old) {
+            const bool waits = old.error != ErrorCode::none || finished_end(old.state) > end;
+            waits ? done({ErrorCode::coordinator_not_available}) : client.submit(request, done);
+        };
+        client.submit({summarize, request.key}, [=, &client, floor = own->epoch](const auto& got) {
+            const bool is_old = got.state.leader_epoch > 0 && got.state.leader_epoch < floor;
+            is_old ? client.submit({read, request.key, got.state}, load) : load({got.error});
+        });
     }
 
     bool is_mirror(const std::string& topic) const override {
@@ -150,10 +167,25 @@ class BrokerLinks final : public LinkService {
     }
 
  private:
+    // Where this cluster's records begin. The epoch of a cut-over may arrive before its record.
+    std::optional<log::EpochStart> owed_cut_over(const share_state::Key& key) const {
+        const std::string* topic = x_services.metadata.topic_name(key.topic_id);
+        const auto record = topic == nullptr ? nullptr : value_or(x_mirrors.records(), *topic, {});
+        const kafka::PartitionId index(key.partition);
+        const auto* led = record == nullptr ? nullptr : x_services.replicas.find({*topic, index});
+        if (led == nullptr || record->link == mirror::kDeletedLink ||
+            (record->phase == mirror::Phase::promoted && !record->owes_limits)) {
+            return std::nullopt;
+        }
+        const auto floor = record->epoch_floor + (record->fetches() ? mirror::kEpochLead : 0);
+        const auto copy =
+            mirror::end_of_copy(led->log().epochs(), led->log().log_end_offset(), {}, floor);
+        return log::EpochStart{floor, copy.offset};
+    }
+
     const std::string* stored_record(const std::string& topic) const {
         const auto& config = x_services.cluster.config_of(controller::paths::topic_entity(topic));
-        const auto found = config.find(std::string(settings::kMirrorSetting));
-        return found == config.end() ? nullptr : &found->second;
+        return find_value(config, std::string(settings::kMirrorSetting));
     }
 
     bool can_manage() const {

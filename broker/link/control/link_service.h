@@ -9,7 +9,7 @@
 #include "broker/api/call/links.h"
 #include "broker/api/call/services.h"
 #include "broker/cluster/node_feature.h"
-#include "broker/drivers/broker_clients.h"
+#include "broker/drivers/share_state_client.h"
 
 namespace millrace::broker::link {
 
@@ -30,6 +30,8 @@ class LinkService : public api::Links, public server::NodeFeature {
     virtual void settings_changed(const std::string& topic, const std::function<void()>& apply) = 0;
     virtual void set_role(const std::string& topic, log::LogConfig& config) const = 0;
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
+    // Passes on the request of a queue's leader, unless a cut-over has yet to lower that queue.
+    virtual void submit(share_state::Request request, api::ShareStateClient::Done done) = 0;
 };
 
 }  // namespace millrace::broker::link

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "broker/log/format/producer_state.h"
-
 #include "lib/base/collections.h"
 
 namespace millrace::broker::link {

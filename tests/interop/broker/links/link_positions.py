@@ -217,10 +217,11 @@ def cut_lowers_all(sites):
     checks.equal("a reset at the other site comes back", east.committed("reset"), {PLACE: 3})
 
 
-def shortened_mirror(sites, finishes_here=False, state_on=2):
-    """Broker 1 has only ten of twenty records, and leads at the failover. Broker 0 is down then."""
+def fail_over_shortened(sites, unfinished=None, state_on=2, groups_on=2):
+    """Broker 1 has only ten of twenty records, and leads at the failover. Broker 0 is down then. With `unfinished`, the queue is
+    consumed at the mirror."""
     east, west, link = sites.begin(west=sites.site("west", 3, ["min.insync.replicas=1"]))
-    for name, brokers, count in ("t", [0, 1], 1), ("__consumer_offsets", [2], 2), ("__share_group_state", [state_on], 1):
+    for name, brokers, count in ("t", [0, 1], 1), ("__consumer_offsets", [groups_on], 2), ("__share_group_state", [state_on], 1):
         west.router.call(CONTROLLER, "CreateTopics", 5, timeout_ms=30_000, topics=[dict(
             name=name, num_partitions=-1, replication_factor=-1,
             assignments=[dict(partition_index=index, broker_ids=brokers) for index in range(count)])])
@@ -233,8 +234,8 @@ def shortened_mirror(sites, finishes_here=False, state_on=2):
     behind.stop()
     fill(east, 10)
     link.await_copy(PLACE)
-    if finishes_here:
-        work(link, west, 11, unfinished=1)
+    if unfinished is not None:
+        work(link, west, 11, unfinished=unfinished)
     else:
         set_start(east, 20)
         link.wait(lambda: start_of(west) == [20], "the queue is copied")
@@ -243,18 +244,40 @@ def shortened_mirror(sites, finishes_here=False, state_on=2):
     behind.start()
     west.router.call(CONTROLLER, "ElectLeaders", 2, election_type=1, topic_partitions=[dict(topic="t", partitions=[0])])
     output = link.run("failover", "--timeout", "60")
-    checks.equal("the failover warns only if it could not lower the queue", "may skip new records" in output, state_on == 0)
+    checks.equal("the failover warns only if it could not lower the queue", "may skip new records" in output, 0 in (state_on, groups_on))
+    return west, link
+
+
+def shortened_mirror(sites, unfinished=None, state_on=2):
+    west, link = fail_over_shortened(sites, unfinished, state_on)
     if state_on == 0:
-        ahead.start()
+        west.start()
         link.wait(lambda: start_of(west) == [10], "the queue is lowered when its state is back")
     fill(west, 15)
-    if finishes_here:
+    if unfinished:
         work(link, west, 1)
     checks.equal("the queue gets the first new record", (west.values(PLACE)[10], work(link, west, 1)), ("west 0", 10))
 
 
 def finished_beyond_the_end(sites):
-    shortened_mirror(sites, finishes_here=True)
+    shortened_mirror(sites, unfinished=1)
+
+
+def consumed_with_state_down(sites):
+    shortened_mirror(sites, unfinished=0, state_on=0)
+
+
+def fetch_before_the_lowering(sites):
+    """The state can be read, but the group's coordinator is away, and it is another broker."""
+    west, link = fail_over_shortened(sites, unfinished=1, groups_on=0)
+    fill(west, 15)
+    worker = Worker(west.router, ledger_of(west), "q", "t")
+    early = west.router.until("it fetches", lambda: worker.in_session("ShareFetch", PLACE, 0, max_wait_ms=3000, min_bytes=1,
+                                                                      max_records=5, batch_size=5))
+    checks.equal("the queue waits until it is lowered", values_of(early, "first_offset"), [])
+    west.start()
+    link.wait(lambda: "may skip" not in link.run("status"), "the positions are lowered")
+    checks.equal("and then skips nothing", [work(link, west, 1), work(link, west, 1)], [9, 10])
 
 
 def queue_state_down(sites):
@@ -385,7 +408,7 @@ def main(binaries, *names):
     usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways,
              source_goes_back, broker_down, too_few_replicas, large_copy_back,
              settings_go_back, settings_after_a_failover, groups_that_cannot_follow,
-             shortened_mirror, finished_beyond_the_end, queue_state_down]
+             shortened_mirror, finished_beyond_the_end, queue_state_down, consumed_with_state_down, fetch_before_the_lowering]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
