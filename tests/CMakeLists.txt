@@ -57,7 +57,7 @@ millrace_unit_test(coordinator_server FOLDERS coordinator/database coordinator/c
 millrace_unit_test(broker_events FOLDERS broker/events LINK tests_support)
 millrace_unit_test(broker_journal FOLDERS broker/journal)
 millrace_unit_test(broker_log FOLDERS broker/log LINK tests_support)
-millrace_unit_test(broker_replica FOLDERS broker/replica LINK tests_support)
+millrace_unit_test(broker_replica FOLDERS broker/load broker/replica LINK tests_support)
 millrace_unit_test(broker_link FOLDERS broker/link LINK tests_support)
 millrace_unit_test(broker_tier FOLDERS broker/tier broker/backup LINK tests_support)
 millrace_unit_test(broker_group FOLDERS broker/group)

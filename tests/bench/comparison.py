@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 
 import command_loads
+import counter_loads
 import everyday_loads
 import goals
 import group_loads
@@ -109,6 +110,7 @@ ROWS = [
     Row("one broker with threads, batches of 1 KiB", THREADED, full_rate(1, 5, seconds=3), MILLRACES, (UNSYNCED,)),
     Row(goals.STATE_LOOP, THREADED, full_rate(16, 5), MILLRACES, (UNSYNCED,)),
     Row("one broker with threads, batches of 128 KiB", THREADED, full_rate(128, 5), MILLRACES, (UNSYNCED,)),
+    Row(goals.COUNTERS, Layout(1), counter_loads.load_counters, (OURS,), (UNSYNCED,)),
     Row(goals.COMMANDS, Layout(1), command_loads.short_commands, (OURS,)),
     Row(goals.LIMITED_BANDWIDTH, LIMITED, default_batches, MILLRACES),
     *(Row(f"slow disk, {count} busy", SLOW, functools.partial(loads.busy_partitions, partitions=count), MILLRACES)

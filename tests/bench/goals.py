@@ -4,6 +4,7 @@ import operator
 
 import backup_loads
 import command_loads
+import counter_loads
 import everyday_loads
 import latency_loads
 import link_loads
@@ -36,6 +37,7 @@ LONE_RECORD = "three brokers, one small record"
 STEADY_COMMITS = "three brokers, commits at a fixed rate"
 HEADLINE = (DEFAULT_BATCHES, LIMITED_BANDWIDTH, SLOW_SYNCS, SLOW_READS, LONE_RECORD, STEADY_COMMITS, THREE_BROKERS)
 COMMANDS = "short commands, 10,000 partitions"
+COUNTERS = "one broker, counters of load"
 STATE_LOOP = "one broker with threads, batches of 16 KiB"
 BUSY_PARTITIONS = "slow disk, 500 busy"
 LARGE_BATCHES = "slow disk, batches of 128 KiB"
@@ -162,6 +164,7 @@ def command_verdicts(results):
 
 
 def everyday_verdicts(results):
+    yield alone(results, counter_loads.COUNTERS_PERCENT, COUNTERS, counter_loads.COUNTERS_PERCENT, AT_MOST, 1)
     yield alone(results, "new brokers: p99 of the worst window, to the lower quartile", FROM_THE_START, everyday_loads.WORST_TO_USUAL,
                 AT_MOST, 3)
     yield alone(results, "  or instead: that p99 in ms", FROM_THE_START, everyday_loads.WORST_WINDOW, AT_MOST, 12)

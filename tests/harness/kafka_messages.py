@@ -1,6 +1,6 @@
 """Kafka's requests and responses as dictionaries, in every version, by the schemas of lib/kafka.
 
-Tagged fields are read only for DescribeBackup and DescribeLinks.
+Tagged fields are read only for DescribeBackup and DescribeLinks, and for a request of the load.
 """
 import dataclasses
 import io
@@ -105,10 +105,10 @@ class Codec:
     def write_length(self, length, form):
         if not self.is_flexible:
             return struct.pack(">" + form, length)
-        out, length = b"", length + 1
-        while length > 127:
-            out, length = out + bytes([length & 127 | 128]), length >> 7
-        return out + bytes([length])
+        return self.write_varint(length + 1)
+
+    def write_varint(self, number):
+        return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + self.write_varint(number >> 7)
 
     def write(self, kind, fields, value):
         if kind in NUMBERS:
@@ -132,7 +132,7 @@ class Codec:
         for field in fields:
             if field.is_tagged and self.version in field.versions and field.name in value.get("tags", {}):
                 number, data = value["tags"][field.name]
-                return bytes([1, number, len(data)]) + data
+                return b"\1" + self.write_varint(number) + self.write_varint(len(data)) + data
         return b"\0" * self.is_flexible
 
     @staticmethod
@@ -181,6 +181,7 @@ class Caller(Wire):
         api = APIS[name]
         version = default_version(name) if version is None else version
         codec = Codec(api, version)
+        codec.reads_tags |= "with_load" in request.get("tags", {})
         answer = self.ask(api.key, version, b"\0" * codec.is_flexible + codec.write("", api.request, request))
         if answer is None:
             raise ConnectionError(f"{name} version {version} closed the connection")

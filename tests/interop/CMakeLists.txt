@@ -258,6 +258,7 @@ millrace_interop_test(broker_retention_hold 60 ${BIN})
 millrace_interop_test(broker_java 180 FOREIGN LONG ${BROKER} ${COORDINATOR})
 
 # Cluster links.
+millrace_interop_test(broker_load 240 LONG ${BIN})
 millrace_interop_test(broker_events 120 ${BIN})
 millrace_interop_test(feature_znodes 180 ${BIN})
 millrace_interop_test(link_basics 120 QUICK ${BIN})
