@@ -10,10 +10,18 @@ void describe(FieldVisitor& v, BrokerPoolSpec& spec) {
     v.integer("replicas", spec.replicas,
               {.doc = "The number of brokers in the pool. When it is lowered, the operator "
                       "moves all partitions off the surplus brokers and then removes them. "
-                      "Defaults to 1.",
+                      "With autoscale, it is only the size of a new pool. Defaults to 1.",
                .default_value = 1,
                .min = 0,
-               .max = 100});
+               .max = kPoolReplicasMax});
+    v.begin_object("autoscale",
+                   {.doc = "Lets the operator choose the number of brokers from the measured load.",
+                    .rules = {{"self.max >= self.min", "max must not be below min"}}});
+    v.integer("min", spec.replicas_min,
+              {.doc = "The fewest brokers.", .min = 1, .max = kPoolReplicasMax, .required = true});
+    v.integer("max", spec.replicas_max,
+              {.doc = "The most brokers.", .min = 1, .max = kPoolReplicasMax, .required = true});
+    v.end_object();
     v.integer_list("removeNodeIds", spec.remove_node_ids,
                    {.doc = "The IDs of the brokers to remove first when replicas is lowered. After "
                            "these, the brokers with the highest IDs are removed.",
@@ -40,7 +48,7 @@ void describe(FieldVisitor& v, BrokerPoolSpec& spec) {
                            "Broker settings for this pool, named as in server.properties. They "
                            "override spec.config of the KafkaCluster. Settings that the operator "
                            "manages, such as listeners and log.dirs, are rejected.");
-    describe(v, spec.storage);
+    describe(v, spec.storage, /*can_grow=*/true);
     v.objects("volumes", spec.volumes,
               {.doc = "Additional data volumes for each broker (JBOD). A volume that is removed "
                       "from the list is drained first. Requires storage.type PersistentClaim.",
@@ -75,6 +83,20 @@ void describe(FieldVisitor& v, BrokerPoolStatus& status) {
     v.integer("drainSecondsLeft", status.drain_seconds_left,
               {.doc = "The estimated number of seconds until the drain completes, at the "
                       "average rate so far."});
+    v.integer("autoscaledReplicas", status.autoscaled_replicas,
+              {.doc = "The number of brokers that autoscale has chosen."});
+    v.integer("scalingFrom", status.scaling_from,
+              {.doc = "The number of brokers to return to if the current step cannot complete."});
+    v.integer("recommendedReplicas", status.recommended_replicas,
+              {.doc = "The next number of brokers that the load calls for, if the load is known."});
+    v.text("recommendation", status.recommendation,
+           {.doc = "The reason for recommendedReplicas.", .length_max = 4096});
+    v.text_list("drainedClaims", status.drained_claims,
+                {.doc = "The claims of removed brokers. They stay until you delete them.",
+                 .items_max = kPoolReplicasMax},
+                {});
+    v.text_map("grownSizes", status.grown_sizes,
+               {.doc = "With autoGrow, the size of new claims by volume ID. 0 is spec.storage."});
     describe_outcome(v, status.observed_generation, status.conditions);
 }
 

@@ -10,6 +10,8 @@ namespace millrace::kube_operator::api {
 // With the value "true" the deletion of a pool does not wait until its brokers are drained.
 inline constexpr std::string_view kAnnotationSkipDrain = "millrace.dev/skip-drain";
 
+inline constexpr std::int64_t kPoolReplicasMax = 100;
+
 struct BrokerPoolSpec {
     std::string cluster;
     std::int64_t replicas = 1;
@@ -24,6 +26,8 @@ struct BrokerPoolSpec {
     std::string resources;  // JSON of the container's resources
     PodTemplate pod;
     std::vector<ExistingClaim> take_over{};
+    std::optional<std::int64_t> replicas_min{};  // both are set with autoscale, and only then
+    std::optional<std::int64_t> replicas_max{};
 };
 
 struct BrokerPoolStatus {
@@ -37,6 +41,12 @@ struct BrokerPoolStatus {
     std::optional<std::int64_t> drain_bytes_left;
     std::optional<std::int64_t> drain_seconds_left;
     std::vector<Condition> conditions;
+    std::optional<std::int64_t> autoscaled_replicas{};
+    std::optional<std::int64_t> scaling_from{};
+    std::optional<std::int64_t> recommended_replicas{};
+    std::string recommendation{};
+    std::vector<std::string> drained_claims{};
+    std::map<std::string, std::string> grown_sizes{};  // by the ID of the volume
 };
 
 struct BrokerPool {

@@ -22,6 +22,7 @@ struct TextField {
     bool date_time = false;  // RFC 3339
     // Its value in the default of an ObjectField::present, for a field without a default of its own.
     std::string_view object_default = {};
+    bool takes_off = false;  // false stands for "Off", because YAML 1.1 reads that word so
 };
 
 struct IntegerField {

@@ -129,6 +129,65 @@ void describe_what_runs(FieldVisitor& v, KafkaClusterSpec& spec) {
     describe_paused(v, spec.paused);
 }
 
+void describe_load_policy(FieldVisitor& v, AutoBalancing& balancing) {
+    const auto number = [&v](const char* name, std::int64_t& value, std::int64_t preset,
+                             std::int64_t max, const std::string& doc) {
+        const std::string text = doc + " Defaults to " + std::to_string(preset) + ".";
+        v.integer(name, value, {.doc = text, .default_value = preset, .min = 1, .max = max});
+    };
+    const AutoBalancing presets;
+    v.text("mode", balancing.mode,
+           {.doc = "What happens when the measured load stays uneven. Off (the default) does "
+                   "nothing, Propose creates a Rebalance that waits for approval, and Auto also "
+                   "executes it. false means Off.",
+            .allowed = {"Off", "Propose", "Auto"},
+            .takes_off = true});
+    number("afterSeconds", balancing.after_s, presets.after_s, 3600,
+           "How long a broker must be above a mark before a rebalance or a scale-up. The hours "
+           "and days of balancing and autoGrow are in proportion to it.");
+    number("thresholdPercent", balancing.threshold_percent, presets.threshold_percent, 1000,
+           "How far a broker must be above the mean to count as uneven. A rebalance aims at 10.");
+    v.integer("maxBytesPerDay", balancing.bytes_per_day,
+              {.doc = "The number of bytes that the rebalances of mode may copy in a day, except "
+                      "to relieve a full disk. If unset, there is no limit.",
+               .min = 0});
+    number("scaleUpBusyPercent", balancing.busy_high_percent, presets.busy_high_percent, 100,
+           "A pool needs more brokers if the best plan leaves an event loop busier than this.");
+    number("scaleDownBusyPercent", balancing.busy_low_percent, presets.busy_low_percent, 99,
+           "A pool needs fewer brokers if the other event loops would be less busy than this.");
+    number("scaleDownAfterSeconds", balancing.scale_down_after_s, presets.scale_down_after_s,
+           31 * 86400, "How long fewer brokers must have been enough before a scale-down.");
+}
+
+void describe_balancing(FieldVisitor& v, KafkaClusterSpec& spec) {
+    v.begin_object("balancing",
+                   {.doc = "Settings for the partition reassignments that the operator starts "
+                           "automatically.",
+                    .rules = {{"self.scaleDownBusyPercent < self.scaleUpBusyPercent",
+                               "scaleDownBusyPercent must be below scaleUpBusyPercent"}}});
+    describe_load_policy(v, spec.balancing);
+    v.boolean("onScaleUp", spec.rebalance_on_scale_up,
+              "Whether existing partitions are rebalanced onto newly added brokers. "
+              "Defaults to true.",
+              true);
+    v.integer("onNodeLossSeconds", spec.balancing.node_loss_s,
+              {.doc = "The number of seconds after which the partitions of a lost broker are "
+                      "moved to other brokers. If unset, they are never moved automatically.",
+               .min = 0});
+    v.integer("onImbalanceSeconds", spec.balancing.interval_s,
+              {.doc = "The interval in seconds at which the operator checks the cluster and "
+                      "rebalances it if needed. If unset, there is no periodic rebalancing.",
+               .min = 1});
+    v.integer("onImbalanceMaxBytes", spec.balancing.bytes_max,
+              {.doc = "The maximum number of bytes that one periodic rebalance may copy. If "
+                      "unset, there is no limit.",
+               .min = 0,
+               .max = std::int64_t{1} << 50});
+    describe_excluded_topics(v, spec.balancing.excluded_topics);
+    describe(v, spec.move_limits);
+    v.end_object();
+}
+
 void describe_start(FieldVisitor& v, KafkaClusterStatus& status) {
     v.integer_list("startOrder", status.start_order,
                    {.doc = "The IDs of the brokers of a stopped cluster in the order in which they "
@@ -186,29 +245,7 @@ void describe(FieldVisitor& v, KafkaClusterSpec& spec) {
                        "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$",
             .required = true});
     v.end_object();
-    v.begin_object("balancing",
-                   {.doc = "Settings for the partition reassignments that the operator starts "
-                           "automatically."});
-    v.boolean("onScaleUp", spec.rebalance_on_scale_up,
-              "Whether existing partitions are rebalanced onto newly added brokers. "
-              "Defaults to true.",
-              true);
-    v.integer("onNodeLossSeconds", spec.balancing.node_loss_s,
-              {.doc = "The number of seconds after which the partitions of a lost broker are "
-                      "moved to other brokers. If unset, they are never moved automatically.",
-               .min = 0});
-    v.integer("onImbalanceSeconds", spec.balancing.interval_s,
-              {.doc = "The interval in seconds at which the operator checks the cluster and "
-                      "rebalances it if needed. If unset, there is no periodic rebalancing.",
-               .min = 1});
-    v.integer("onImbalanceMaxBytes", spec.balancing.bytes_max,
-              {.doc = "The maximum number of bytes that one periodic rebalance may copy. If "
-                      "unset, there is no limit.",
-               .min = 0,
-               .max = std::int64_t{1} << 50});
-    describe_excluded_topics(v, spec.balancing.excluded_topics);
-    describe(v, spec.move_limits);
-    v.end_object();
+    describe_balancing(v, spec);
     describe_what_runs(v, spec);
 }
 

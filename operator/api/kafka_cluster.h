@@ -19,6 +19,15 @@ struct AutoBalancing {
     std::optional<std::int64_t> interval_s;   // between two checks for imbalance; none: no check
     std::optional<std::int64_t> bytes_max;    // that one check may copy; none: no limit
     std::vector<std::string> excluded_topics;
+    std::string mode{};  // Off or empty, Propose or Auto
+    std::int64_t after_s = 600;
+    std::int64_t threshold_percent = 20;
+    std::optional<std::int64_t> bytes_per_day{};
+    std::int64_t busy_high_percent = 70;
+    std::int64_t busy_low_percent = 50;
+    std::int64_t scale_down_after_s = 86400;
+
+    bool is_on() const { return mode == "Propose" || mode == "Auto"; }
 };
 
 // How brokers get in at coordinators that the operator does not run. The Secrets are the user's; an empty name of one means none.

@@ -150,12 +150,25 @@ Kind pool_kind() {
                     {"Node IDs", "string", ".status.nodeIdsText"},
                     {"Storage", "string", ".spec.storage.size"},
                     {"Draining", "string", ".status.conditions[?(@.type==\"Draining\")].message"},
+                    {"Autoscaled", "integer", ".status.autoscaledReplicas", 1},
+                    {"Recommended", "integer", ".status.recommendedReplicas", 1},
                     kAge},
         .scale = ScalePaths{".spec.replicas", ".status.replicas", ".status.selector"},
-        .rules = {kPoolName},
+        // Without autoscale, the default of replicas would drain all brokers but one.
+        .rules = {kPoolName,
+                  {"!has(oldSelf.spec.autoscale) || has(self.spec.autoscale) || "
+                   "self.spec.replicas >= (has(oldSelf.status) && "
+                   "has(oldSelf.status.autoscaledReplicas) ? oldSelf.status.autoscaledReplicas : "
+                   "oldSelf.spec.autoscale.max)",
+                   "to remove autoscale, set replicas in the same change to at least "
+                   "status.autoscaledReplicas, or to autoscale.max if that is absent"}},
         .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
                         "clusterRef cannot change: the brokers hold the data of their cluster"},
                        kTakeOverHasClaims,
+                       {"!has(self.autoscale) || self.replicas in [1, oldSelf.replicas]",
+                        "replicas has no effect with autoscale: change autoscale.min or max"},
+                       {"!has(self.storage.autoGrow) || self.storage.type != 'Ephemeral'",
+                        "autoGrow needs storage.type PersistentClaim"},
                        {"!has(self.volumes) || size(self.volumes) == 0 || "
                         "self.storage.type != 'Ephemeral'",
                         "volumes need storage.type PersistentClaim"}},

@@ -32,7 +32,9 @@ class FieldReader : public FieldVisitor {
 
     void text(std::string_view name, std::string& value, const TextField& field) override {
         value = field.default_value.value_or("");
-        if (const json* found = find(name, "a string", &json::is_string)) {
+        if (field.takes_off && x_open.back()->value(name, json()) == json(false)) {
+            value = "Off";
+        } else if (const json* found = find(name, "a string", &json::is_string)) {
             value = found->get<std::string>();
         }
     }

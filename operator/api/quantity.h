@@ -1,6 +1,7 @@
 // Kubernetes quantities ("10Gi", "500m", "1e3"): exact to one billionth. Pure.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,9 @@ class Quantity {
 
     auto operator<=>(const Quantity&) const = default;
     int sign() const { return x_nanos > 0 ? 1 : x_nanos < 0 ? -1 : 0; }
+    std::int64_t bytes() const {
+        return static_cast<std::int64_t>(std::clamp<Int128>(x_nanos / 1'000'000'000, 0, 1LL << 60));
+    }
 
  private:
     Int128 x_nanos = 0;

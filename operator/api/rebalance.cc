@@ -3,6 +3,17 @@
 namespace millrace::kube_operator::api {
 namespace {
 
+void describe_load(FieldVisitor& v, BrokerLoad& load) {
+    v.integer("id", load.id, {.doc = "The ID of the broker."});
+    v.integer("replicas", load.replicas, {.doc = "The number of its replicas."});
+    v.integer("leaders", load.leaders, {.doc = "The number of its preferred leaders."});
+    v.integer("bytes", load.bytes, {.doc = "The size of its logs."});
+    v.integer("bytesIn", load.bytes_in, {.doc = "Bytes per second from producers and leaders."});
+    v.integer("bytesOut", load.bytes_out, {.doc = "Bytes per second to consumers and followers."});
+    v.integer("busyPercent", load.busy_percent, {.doc = "How busy its event loop is."});
+    v.integer("fillPercent", load.fill_percent, {.doc = "How full its disks are."});
+}
+
 void describe_proposal(FieldVisitor& v, Proposal& proposal) {
     v.begin_object("proposal", {.doc = "The reassignment plan that the operator has computed."});
     v.integer("revision", proposal.revision,
@@ -13,6 +24,12 @@ void describe_proposal(FieldVisitor& v, Proposal& proposal) {
            {.doc = "The lowest and the highest load of a broker before the moves."});
     v.text("after", proposal.after,
            {.doc = "The lowest and the highest expected load of a broker after the moves."});
+    v.text("load", proposal.load, {.doc = "Whether the rates are Measured, Estimated or Unknown."});
+    v.objects("brokersBefore", proposal.brokers_before,
+              {.doc = "Each broker before the moves.", .items_max = 1024}, describe_load);
+    v.objects("brokersAfter", proposal.brokers_after,
+              {.doc = "Each broker as expected after the moves.", .items_max = 1024},
+              describe_load);
     v.text(
         "blocked", proposal.blocked,
         {.doc = "The partitions that must move but cannot, with the reasons.", .length_max = 1024});
@@ -87,6 +104,7 @@ void describe(FieldVisitor& v, RebalanceSpec& spec) {
             .default_value = "Run",
             .allowed = {"Run", "Stop"}});
     describe(v, spec.limits);
+    v.text("reason", spec.reason, {.doc = "Why the rebalance was requested.", .length_max = 1024});
 }
 
 void describe(FieldVisitor& v, RebalanceStatus& status) {

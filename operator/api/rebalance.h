@@ -21,6 +21,7 @@ struct RebalanceSpec {
     MoveLimits limits;
     std::vector<std::string> excluded_topics{};  // names; one that ends with * is a prefix
     std::optional<std::int64_t> bytes_max{};     // that the plan may copy; none: no limit
+    std::string reason{};
 };
 
 struct PartitionMove {
@@ -31,6 +32,17 @@ struct PartitionMove {
     std::string directory{};  // in the mode Disks: the log directory that it goes to
 };
 
+struct BrokerLoad {
+    std::int64_t id = 0;
+    std::int64_t replicas = 0;
+    std::int64_t leaders = 0;
+    std::int64_t bytes = 0;
+    std::optional<std::int64_t> bytes_in{};
+    std::optional<std::int64_t> bytes_out{};
+    std::optional<std::int64_t> busy_percent{};
+    std::optional<std::int64_t> fill_percent{};
+};
+
 struct Proposal {
     std::int64_t revision = 0;  // counts from 1
     std::int64_t bytes = 0;
@@ -39,6 +51,9 @@ struct Proposal {
     std::string blocked;
     bool is_partial = false;
     std::vector<PartitionMove> moves;
+    std::string load{};  // Measured, Estimated or Unknown
+    std::vector<BrokerLoad> brokers_before{};
+    std::vector<BrokerLoad> brokers_after{};
 };
 
 struct RebalanceProgress {

@@ -18,6 +18,10 @@ json text_schema(const TextField& field) {
     if (!field.allowed.empty()) {
         schema["enum"] = field.allowed;
     }
+    if (field.takes_off) {
+        schema = {{"x-kubernetes-preserve-unknown-fields", true}, {"enum", field.allowed}};
+        schema["enum"].push_back(false);
+    }
     if (field.date_time) {
         schema["format"] = "date-time";
     }

@@ -22,7 +22,7 @@ void describe(FieldVisitor& v, Volume& volume) {
             .pattern = kClassPattern});
 }
 
-void describe(FieldVisitor& v, Storage& storage) {
+void describe(FieldVisitor& v, Storage& storage, bool can_grow) {
     const ObjectField field{
         .doc = "Storage settings for the data of each node.",
         .present = true,
@@ -59,6 +59,16 @@ void describe(FieldVisitor& v, Storage& storage) {
               "Whether the claims and their data are deleted when this resource is "
               "deleted. Defaults to false.",
               false);
+    if (can_grow) {
+        v.begin_object("autoGrow", {.doc = "Enlarges each claim, also those of volumes, when it is "
+                                           "75 % full or will be full within six hours."});
+        v.text("limit", storage.grow_limit,
+               {.doc = "The size up to which each claim may grow, such as 2Ti.",
+                .pattern = kSizePattern,
+                .length_max = 20,
+                .required = true});
+        v.end_object();
+    }
     v.end_object();
 }
 
@@ -149,7 +159,7 @@ void describe(FieldVisitor& v, MoveLimits& limits) {
               {.doc = "The replication throttle for partition moves, in bytes per second that "
                       "each broker may send and fetch. 0 means no throttle. It can be changed "
                       "during a move. Defaults to 100000000.",
-               .default_value = 100'000'000,
+               .default_value = kDefaultThrottle,
                .min = 0});
     v.integer("maxMovesPerBroker", limits.moves_per_broker,
               {.doc = "The maximum number of partitions that a broker sends or receives at the "

@@ -14,6 +14,7 @@ struct Storage {
     std::string storage_class;  // empty: the default class
     bool delete_claim = false;  // true: the claim goes with the resource
     ClaimTemplate claim{};      // spec.claimTemplate
+    std::string grow_limit{};   // a quantity; empty: claims do not grow by themselves
 };
 
 inline constexpr std::int64_t kVolumesMax = 9;
@@ -62,6 +63,8 @@ struct RolloutStatus {
     std::string summary;
 };
 
+inline constexpr std::int64_t kDefaultThrottle = 100'000'000;
+
 // How fast partitions move.
 struct MoveLimits {
     std::int64_t throttle = 0;  // bytes a second for each broker; 0: no limit
@@ -71,7 +74,7 @@ struct MoveLimits {
 // The fields of the first two go into the object that is open.
 void describe(FieldVisitor& visitor, MoveLimits& limits);
 void describe(FieldVisitor& visitor, Volume& volume);
-void describe(FieldVisitor& visitor, Storage& storage);
+void describe(FieldVisitor& visitor, Storage& storage, bool can_grow = false);
 void describe(FieldVisitor& visitor, Rollout& rollout);
 void describe(FieldVisitor& visitor, LostNodes& lost);
 void describe(FieldVisitor& visitor, RolloutStatus& rollout);
