@@ -1,0 +1,49 @@
+#include "lib/rebalance/policy.h"
+
+#include <fmt/format.h>
+
+namespace millrace::rebalance {
+namespace {
+
+bool are_rates(auto... rates) {
+    constexpr double kRateMax = 1e11;
+    return ((rates >= 0 && static_cast<double>(rates) <= kRateMax) && ...);
+}
+
+bool is_possible(const Load& load) {
+    const double busy = load.busy.value_or(0);
+    return are_rates(load.bytes_in, load.bytes_out, load.requests) && busy >= 0 && busy <= 1;
+}
+
+}  // namespace
+
+bool is_plausible(const Space& space) {
+    return space.total_bytes > 0 && space.log_bytes >= 0 && space.free_bytes >= 0 &&
+           space.free_bytes <= space.total_bytes;
+}
+
+std::string load_doubt(const Snapshot& snapshot) {
+    if (!snapshot.load_problem.empty()) {
+        return snapshot.load_problem;
+    }
+    if (!snapshot.is_measured || snapshot.brokers.empty()) {
+        return "the brokers have not measured their load";
+    }
+    for (const auto& [id, broker] : snapshot.brokers) {
+        if (!is_possible(broker.load) || !is_possible(broker.recent) ||
+            !std::ranges::all_of(broker.spaces, is_plausible)) {
+            return fmt::format("broker {} reports an impossible load or disk size", id);
+        }
+    }
+    for (const auto& [name, partition] : snapshot.partitions) {
+        if (partition.is_reassigning) {
+            return name.to_string() + " is being reassigned";
+        }
+        if (!are_rates(partition.bytes_in, partition.bytes_out, partition.requests)) {
+            return "the brokers report an impossible load for " + name.to_string();
+        }
+    }
+    return "";
+}
+
+}  // namespace millrace::rebalance

@@ -1,0 +1,205 @@
+#include "lib/rebalance/trigger.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+
+#include "lib/base/collections.h"
+
+namespace millrace::rebalance {
+namespace {
+
+constexpr double kFillFloor = 0.1;
+constexpr double kNotable = 0.05;  // smaller shares of a load are noise
+
+struct Skew {
+    double sum = 0;     // of the shares by which brokers are above the planner's aim
+    std::string worst;  // empty if no broker is above the threshold
+};
+
+Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
+    Skew skew;
+    double highest = policy.threshold;
+    const auto add = [&](std::string_view name, auto figure, double floor) {
+        double mean = 0;
+        for (const auto& [id, figures] : brokers) {
+            mean += static_cast<double>(std::invoke(figure, figures));
+        }
+        mean /= static_cast<double>(brokers.size());
+        for (const auto& [id, figures] : brokers) {
+            const double above = static_cast<double>(std::invoke(figure, figures)) - mean;
+            const double share = above / std::max({mean, floor / policy.threshold, kFillFloor});
+            skew.sum += std::max(0.0, share - kTrafficTolerance);
+            if (share > highest) {
+                highest = share;
+                skew.worst = fmt::format("broker {} is {:.0f} % above the mean in {}", id,
+                                         100 * above / mean, name);
+            }
+        }
+    };
+    add("bytes in", &Figures::bytes_in, policy.floor_bytes);
+    add("bytes out", &Figures::bytes_out, policy.floor_bytes);
+    add("requests", &Figures::requests, kSlackRequests);
+    if (std::ranges::all_of(brokers, [](const auto& one) { return one.second.fill.has_value(); })) {
+        add("disk fill", [](const Figures& one) { return one.fill.value_or(0); }, kFillFloor);
+    }
+    return skew;
+}
+
+// Whether the window holds a load that has ended, or only a part of one that has begun.
+bool is_changing(const Snapshot& snapshot, const Policy& policy) {
+    return std::ranges::any_of(snapshot.brokers, [&policy](const auto& broker) {
+        const auto differs = [&broker](auto rate, double floor) {
+            const auto mean = static_cast<double>(broker.second.load.*rate);
+            const auto recent = static_cast<double>(broker.second.recent.*rate);
+            return std::abs(recent - mean) > kNotable * std::max(mean, floor);
+        };
+        return differs(&Load::bytes_in, policy.floor_bytes) ||
+               differs(&Load::bytes_out, policy.floor_bytes) ||
+               differs(&Load::requests, kSlackRequests);
+    });
+}
+
+// A full disk needs no measured load and no budget, but its run copies only what a hard goal demands.
+std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const BrokerFigures& brokers,
+                                       bool may_plan) {
+    const auto is_full = [&snapshot](const auto& one) {
+        const Broker* broker = find_value(snapshot.brokers, one.first);
+        return one.second.fill > kFillMark && broker != nullptr &&
+               std::ranges::all_of(broker->spaces, is_plausible);
+    };
+    const auto full = std::ranges::find_if(brokers, is_full);
+    if (full == brokers.end()) {
+        return std::nullopt;
+    }
+    BalanceDecision decision{
+        {"DiskFull", fmt::format("the disks of broker {} are {:.0f} % full", full->first,
+                                 100 * full->second.fill.value_or(0))}};
+    if (may_plan) {
+        Restrictions allowed{.resting = key_set(snapshot.partitions)};
+        if (const auto found = plan(snapshot, Mode::full, {}, allowed); found && found->bytes > 0) {
+            decision.run = std::move(allowed);
+        }
+    }
+    return decision;
+}
+
+Restrictions restrictions_at(const Snapshot& snapshot, const Policy& policy, Instant now,
+                             const BalanceMemory& memory) {
+    const Duration known = now - memory.known_since.value_or(now);
+    Restrictions allowed{.resting = known < policy.hour() ? key_set(snapshot.partitions)
+                                                          : key_set(memory.moved)};
+    if (policy.bytes_per_day) {
+        std::int64_t left = *policy.bytes_per_day;
+        if (known < policy.day()) {
+            left = std::llround(static_cast<double>(left) * (1.0 * known / policy.day()));
+        }
+        for (const auto& [ended, bytes] : memory.copied) {
+            left -= std::min(left, bytes);
+        }
+        allowed.bytes_max = left;
+    }
+    return allowed;
+}
+
+BalanceDecision weigh_run(const Snapshot& snapshot, const Policy& policy, const Skew& skew,
+                          Restrictions allowed) {
+    const auto helps = [&](const Result<Plan>& found) {
+        return found &&
+               skew_of(found->brokers_after, policy).sum <=
+                   skew.sum - std::min(kNotable, skew.sum / 2) &&
+               !found->moves.empty();
+    };
+    Result<Plan> found = plan(snapshot, Mode::full, {}, allowed);
+    if (helps(found)) {
+        return {{"Uneven", skew.worst}, std::move(allowed)};
+    }
+    if (allowed.bytes_max || !allowed.resting.empty()) {
+        found = plan(snapshot, Mode::full, {});
+    }
+    if (helps(found)) {
+        return {allowed.resting.empty() || found->bytes > allowed.bytes_max.value_or(INT64_MAX)
+                    ? Verdict{"BudgetSpent", skew.worst + "; the day's budget allows no remedy"}
+                    : Verdict{"Resting", skew.worst + "; partitions rest between two moves"}};
+    }
+    if (found && !found->too_hot.empty()) {
+        return {{"PartitionTooHot",
+                 fmt::format("{}; {} alone exceeds a broker's share, so spread its keys or readers",
+                             skew.worst, found->too_hot.front().to_string())}};
+    }
+    return {{"NoBetterPlan", skew.worst + "; no move within the racks and disks improves that"}};
+}
+
+BalanceDecision even_out(const Snapshot& snapshot, const Policy& policy, const Skew& skew,
+                         const std::string& obstacle, Instant now, BalanceMemory& memory) {
+    if (skew.worst.empty()) {
+        return {{"Even", "no broker is far above the mean"}};
+    }
+    // A burst stays in the means for a window. A load that never settles is judged after that.
+    const Duration outlasting = snapshot.window * 4 / 3;
+    const bool is_lasting =
+        memory.uneven.has_lasted(policy.patience, now) &&
+        (!memory.changing.since || (memory.changing.has_lasted(outlasting, now) &&
+                                    memory.uneven.has_lasted(outlasting, now)));
+    if (is_lasting && !obstacle.empty()) {
+        return {{"Waiting", fmt::format("{}; waiting for {}", skew.worst, obstacle)}};
+    }
+    if (now < memory.futile_until && std::abs(skew.sum - memory.futile_skew) < kNotable) {
+        return {memory.futile};
+    }
+    if (!is_lasting || now < memory.next_plan) {
+        return {{"Observing", skew.worst + "; waiting to see whether that lasts"}};
+    }
+    BalanceDecision decision =
+        weigh_run(snapshot, policy, skew, restrictions_at(snapshot, policy, now, memory));
+    memory.next_plan = now + policy.patience;
+    memory.futile = decision.verdict;
+    memory.futile_skew = skew.sum;
+    memory.futile_until = decision.run ? now : now + policy.hour();
+    return decision;
+}
+
+}  // namespace
+
+BalanceDecision decide_balance(const Snapshot& snapshot, const Policy& policy,
+                               const Obstacles& obstacles, Instant now, BalanceMemory& memory) {
+    memory.known_since = memory.known_since.value_or(now);
+    std::erase_if(memory.moved, [&](const auto& one) { return now - one.second >= policy.hour(); });
+    std::erase_if(memory.copied, [&](const auto& one) { return now - one.first >= policy.day(); });
+    if (now - std::exchange(memory.seen, now) > policy.patience) {
+        memory.uneven = memory.changing = {};
+    }
+    const std::string doubt = load_doubt(snapshot);
+    const BrokerFigures brokers = figures_of(snapshot);
+    const Skew skew = doubt.empty() ? skew_of(brokers, policy) : Skew{};
+    memory.uneven.note(!skew.worst.empty(), now);
+    memory.changing.note(doubt.empty() && is_changing(snapshot, policy), now);
+
+    const bool may_relieve = obstacles.to_all.empty() && now >= memory.next_relief;
+    const std::optional<BalanceDecision> relief = relieve(snapshot, brokers, may_relieve);
+    if (relief && may_relieve) {
+        memory.next_relief = now + policy.patience;
+    }
+    if (relief && relief->run) {
+        return *relief;
+    }
+    const std::string& obstacle =
+        obstacles.to_all.empty() ? obstacles.to_routine : obstacles.to_all;
+    const BalanceDecision routine = doubt.empty()
+                                        ? even_out(snapshot, policy, skew, obstacle, now, memory)
+                                        : BalanceDecision{{"LoadUnknown", doubt}};
+    return routine.run ? routine : relief.value_or(routine);
+}
+
+void note_run(const std::vector<Move>& moves, std::int64_t bytes, Instant ended,
+              BalanceMemory& memory) {
+    memory.copied[ended] = std::max(memory.copied[ended], bytes);
+    for (const Move& move : moves) {
+        if (!std::ranges::is_permutation(move.from, move.to)) {
+            Instant& moved = memory.moved.try_emplace(move.partition, ended).first->second;
+            moved = std::max(moved, ended);
+        }
+    }
+}
+
+}  // namespace millrace::rebalance
