@@ -1,7 +1,6 @@
 #include "broker/log/directory/mover.h"
 
 #include <algorithm>
-#include <map>
 
 #include "broker/events/event.h"
 #include "broker/log/directory/log_move.h"
@@ -22,51 +21,29 @@ constexpr Duration kBurst = 10ms;  // how far the copy may be ahead of the throt
 
 }  // namespace
 
-struct Mover::State {
-    using Moves = std::map<TopicPartition, LogMove>;
-
-    explicit State(std::vector<LogDirectory*> all)
-        : directories(std::move(all)), loop(directories.front()->runtime().loop) {}
-
-    std::vector<LogDirectory*> directories;
-    runtime::Loop& loop;
-    Moves moves;
-    std::optional<TopicPartition> finishing;  // its log takes no appends, so it goes first
-    std::optional<std::int64_t> rate;
-    Instant free_at{};  // when what was copied so far is within the rate
-    runtime::TimerId timer = runtime::TimerId::none;
-    bool is_running = false;
-
-    void add(LogDirectory& source, LogDirectory& destination, const TopicPartition& partition);
-    Status cancel(const TopicPartition& partition);
-    void abandon(Moves::iterator move, const Error& why);
-    void schedule(Duration delay = {});
-    void pump();
-    void step(Moves::iterator move);
-};
-
-void Mover::State::add(LogDirectory& source, LogDirectory& destination,
-                       const TopicPartition& partition) {
-    moves.try_emplace(partition, source, destination, partition, [this, partition] {
-        const std::uint64_t bytes = moves.at(partition).take_copied_bytes();
-        if (rate) {
-            free_at = std::max(free_at, loop.now()) + Duration(1s) *
-                                                          static_cast<std::int64_t>(bytes) /
-                                                          std::max<std::int64_t>(*rate, 1);
+void Mover::add(LogDirectory& source, LogDirectory& destination, const TopicPartition& partition) {
+    const auto on_wait_over = [this, partition] {
+        const std::uint64_t bytes = x_moves.at(partition)->take_copied_bytes();
+        if (x_rate) {
+            x_free_at = std::max(x_free_at, x_loop.now()) + Duration(1s) *
+                                                                static_cast<std::int64_t>(bytes) /
+                                                                std::max<std::int64_t>(*x_rate, 1);
         }
         schedule();
-    });
+    };
+    x_moves.emplace(partition,
+                    std::make_unique<LogMove>(source, destination, partition, on_wait_over));
 }
 
-Status Mover::State::cancel(const TopicPartition& partition) {
-    if (const auto move = moves.find(partition); move != moves.end()) {
-        if (move->second.is_renaming()) {
+Status Mover::cancel(const TopicPartition& partition) {
+    if (const auto move = x_moves.find(partition); move != x_moves.end()) {
+        if (move->second->is_renaming()) {
             return fail(Errc::busy, "its move to another log directory is being completed");
         }
-        moves.erase(move);
+        x_moves.erase(move);
     }
     Status status;
-    for (LogDirectory* directory : directories) {
+    for (LogDirectory* directory : x_directories) {
         const Status removed = directory->remove_future(partition);
         if (!removed && (status || status.error().code == Errc::busy)) {
             status = removed;
@@ -76,62 +53,61 @@ Status Mover::State::cancel(const TopicPartition& partition) {
 }
 
 // After a disk has failed the future log stays: it may be all that is left.
-void Mover::State::abandon(Moves::iterator move, const Error& why) {
+void Mover::abandon(Moves::iterator move, const Error& why) {
     const TopicPartition partition = move->first;
     log_error("log", "{} is not moved to {}: {}", partition.to_string(),
-              move->second.destination().path(), why.message);
-    if (move->second.has_failed()) {
-        moves.erase(move);
+              move->second->destination().path(), why.message);
+    if (move->second->has_failed()) {
+        x_moves.erase(move);
     } else {
         (void)cancel(partition);  // a failure takes the directory offline
     }
 }
 
-void Mover::State::schedule(Duration delay) {
-    loop.cancel(timer);
-    if (is_running && !moves.empty()) {
-        const Duration wait = finishing ? std::min(delay, kFinishingPollInterval)
-                                        : std::max(delay, free_at - loop.now() - kBurst);
-        timer = loop.run_after(wait, [this] { pump(); });
+void Mover::schedule(Duration delay) {
+    x_loop.cancel(x_timer);
+    if (x_is_running && !x_moves.empty()) {
+        const Duration wait = x_finishing ? std::min(delay, kFinishingPollInterval)
+                                          : std::max(delay, x_free_at - x_loop.now() - kBurst);
+        x_timer = x_loop.run_after(wait, [this] { pump(); });
     }
 }
 
-void Mover::State::pump() {
-    auto next = finishing ? moves.find(*finishing) : moves.end();
-    finishing.reset();
-    if (next == moves.end()) {
-        next =
-            std::ranges::find_if(moves, [](const auto& move) { return !move.second.must_wait(); });
+void Mover::pump() {
+    auto next = x_finishing ? x_moves.find(*x_finishing) : x_moves.end();
+    x_finishing.reset();
+    if (next == x_moves.end()) {
+        next = std::ranges::find_if(x_moves,
+                                    [](const auto& move) { return !move.second->must_wait(); });
     }
-    if (next != moves.end()) {
+    if (next != x_moves.end()) {
         step(next);
     }
     schedule(kPollInterval);
 }
 
-void Mover::State::step(Moves::iterator move) {
+void Mover::step(Moves::iterator move) {
     const std::int64_t piece_bytes =
-        rate ? std::clamp<std::int64_t>(*rate / kPiecesPerSecond, 1, kPieceBytesMax)
-             : kPieceBytesMax;
-    const Result<bool> has_moved = move->second.step(static_cast<std::uint32_t>(piece_bytes));
+        x_rate ? std::clamp<std::int64_t>(*x_rate / kPiecesPerSecond, 1, kPieceBytesMax)
+               : kPieceBytesMax;
+    const Result<bool> has_moved = move->second->step(static_cast<std::uint32_t>(piece_bytes));
     if (!has_moved) {
         abandon(move, has_moved.error());
     } else if (*has_moved) {
-        move->second.destination().sink().emit(
+        move->second->destination().sink().emit(
             {kReplicaMoved, events::of_partition(move->first),
-             "the replica has moved to " + move->second.destination().path()});
-        moves.erase(move);
-    } else if (move->second.is_finishing()) {
-        finishing = move->first;
+             "the replica has moved to " + move->second->destination().path()});
+        x_moves.erase(move);
+    } else if (move->second->is_finishing()) {
+        x_finishing = move->first;
     }
 }
 
-Mover::Mover(std::vector<LogDirectory*> directories) {
-    CHECK(!directories.empty());
-    x_state = std::make_unique<State>(std::move(directories));
+Mover::Mover(std::vector<LogDirectory*> directories)
+    : x_directories(std::move(directories)), x_loop(x_directories.at(0)->runtime().loop) {
     // Of several future logs of a partition the longest counts.
     std::multimap<std::int64_t, std::pair<LogDirectory*, PartitionLog*>, std::greater<>> found;
-    for (LogDirectory* directory : x_state->directories) {
+    for (LogDirectory* directory : x_directories) {
         for (PartitionLog* future : directory->futures()) {
             found.emplace(future->log_end_offset(), std::pair(directory, future));
         }
@@ -144,7 +120,7 @@ Mover::Mover(std::vector<LogDirectory*> directories) {
         LogDirectory* source = directory_of(partition);
         const bool is_first = ++seen[partition] == 1;
         if (source == nullptr) {
-            if (std::ranges::all_of(x_state->directories, &LogDirectory::online)) {
+            if (std::ranges::all_of(x_directories, &LogDirectory::online)) {
                 log_warning("log", "{} is the only log of {} and becomes the current one",
                             future->directory(), partition.to_string());
                 directory->promote_future(partition);
@@ -163,7 +139,7 @@ Mover::Mover(std::vector<LogDirectory*> directories) {
         if (!is_first || source == directory || !is_of_topic) {
             (void)directory->remove_future(partition);
         } else if (!is_rescued || directory->create_future(current)) {
-            x_state->add(*source, *directory, partition);
+            add(*source, *directory, partition);
         }
     }
 }
@@ -173,38 +149,38 @@ Mover::~Mover() {
 }
 
 void Mover::resume() {
-    x_state->is_running = true;
-    x_state->schedule();
+    x_is_running = true;
+    schedule();
 }
 
 void Mover::stop() {
-    x_state->is_running = false;
-    for (auto& [partition, move] : x_state->moves) {
-        move.end_pause();
+    x_is_running = false;
+    for (auto& [partition, move] : x_moves) {
+        move->end_pause();
     }
-    x_state->schedule();
+    schedule();
 }
 
 void Mover::set_rate(std::optional<std::int64_t> rate) {
-    if (std::exchange(x_state->rate, rate) != rate) {
-        x_state->free_at = x_state->loop.now();
-        x_state->schedule();
+    if (std::exchange(x_rate, rate) != rate) {
+        x_free_at = x_loop.now();
+        schedule();
     }
 }
 
 LogDirectory* Mover::directory_of(const TopicPartition& partition) const {
-    const auto found = std::ranges::find_if(x_state->directories, [&](LogDirectory* directory) {
+    const auto found = std::ranges::find_if(x_directories, [&](LogDirectory* directory) {
         return directory->find(partition) != nullptr;
     });
-    return found == x_state->directories.end() ? nullptr : *found;
+    return found == x_directories.end() ? nullptr : *found;
 }
 
 Status Mover::move(const TopicPartition& partition, LogDirectory& destination) {
-    const auto present = x_state->moves.find(partition);
-    if (present != x_state->moves.end() && &present->second.destination() == &destination) {
+    const auto present = x_moves.find(partition);
+    if (present != x_moves.end() && &present->second->destination() == &destination) {
         return {};
     }
-    if (present != x_state->moves.end() && present->second.is_renaming()) {
+    if (present != x_moves.end() && present->second->is_renaming()) {
         return cancel(partition);  // which says why that is not possible now
     }
     (void)cancel(partition);  // a copy in a failed directory is no obstacle
@@ -219,14 +195,10 @@ Status Mover::move(const TopicPartition& partition, LogDirectory& destination) {
             return room;
         }
         TRY(destination.create_future(*source->find(partition)));
-        x_state->add(*source, destination, partition);
-        x_state->schedule();
+        add(*source, destination, partition);
+        schedule();
     }
     return {};
-}
-
-Status Mover::cancel(const TopicPartition& partition) {
-    return x_state->cancel(partition);
 }
 
 }  // namespace millrace::broker::log

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -10,6 +11,8 @@
 #include "broker/log/directory/log_directory.h"
 
 namespace millrace::broker::log {
+
+class LogMove;
 
 class Mover {
  public:
@@ -37,8 +40,22 @@ class Mover {
     Status cancel(const TopicPartition& partition);
 
  private:
-    struct State;
-    std::unique_ptr<State> x_state;
+    using Moves = std::map<TopicPartition, std::unique_ptr<LogMove>>;
+
+    void add(LogDirectory& source, LogDirectory& destination, const TopicPartition& partition);
+    void abandon(Moves::iterator move, const Error& why);
+    void schedule(Duration delay = {});
+    void pump();
+    void step(Moves::iterator move);
+
+    std::vector<LogDirectory*> x_directories;
+    runtime::Loop& x_loop;
+    Moves x_moves;
+    std::optional<TopicPartition> x_finishing;  // its log takes no appends, so it goes first
+    std::optional<std::int64_t> x_rate;
+    Instant x_free_at{};  // when what was copied so far is within the rate
+    runtime::TimerId x_timer = runtime::TimerId::none;
+    bool x_is_running = false;
 };
 
 }  // namespace millrace::broker::log
