@@ -8,6 +8,7 @@
 #include "broker/log/files/file_queue.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/recovery.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/runtime/parallel_for.h"
 
@@ -33,8 +34,7 @@ std::optional<std::int64_t> modified_millis_of(const std::vector<runtime::Direct
 }
 
 std::int64_t checkpointed(const OffsetCheckpoint& offsets, const TopicPartition& partition) {
-    const auto found = offsets.find(partition);
-    return found == offsets.end() ? 0 : std::max<std::int64_t>(found->second, 0);
+    return std::max<std::int64_t>(value_or(offsets, partition, 0), 0);
 }
 
 Status replay_and_report(runtime::FileSystem& files, const std::string& directory) {
@@ -141,8 +141,7 @@ Status DirectoryLoad::take_clean_marker(const std::vector<runtime::DirectoryEntr
 
 std::vector<DirectoryLoad::Folder> DirectoryLoad::find_folders(
     const std::vector<runtime::DirectoryEntry>& entries) {
-    const auto marker =
-        std::ranges::find(entries, kCleanShutdownFile, &runtime::DirectoryEntry::name);
+    const auto closed_millis = modified_millis_of(entries, kCleanShutdownFile);
     std::vector<Folder> folders;
     std::set<TopicPartition> seen;
     for (const auto& entry : entries) {
@@ -155,7 +154,7 @@ std::vector<DirectoryLoad::Folder> DirectoryLoad::find_folders(
         if (partition && seen.insert(*partition).second) {
             folders.push_back({*partition, x_home.path_of(entry.name), future.has_value()});
             folders.back().hints.is_untouched =
-                marker != entries.end() && entry.modified_millis <= marker->modified_millis;
+                closed_millis && entry.modified_millis <= *closed_millis;
         } else if (future || is_deleted_folder(entry.name)) {
             x_loaded.folders_to_remove.push_back(x_home.path_of(entry.name));
         } else if (!is_stray_folder(entry.name)) {

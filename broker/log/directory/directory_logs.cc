@@ -3,6 +3,7 @@
 #include "broker/events/event.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_parts.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::log {
 
@@ -33,12 +34,7 @@ PartitionLog* DirectoryLogs::find(Kind kind, const TopicPartition& partition) co
 }
 
 std::vector<PartitionLog*> DirectoryLogs::list(Kind kind) const {
-    std::vector<PartitionLog*> logs;
-    logs.reserve(of(kind).size());
-    for (const auto& [partition, log] : of(kind)) {
-        logs.push_back(log.get());
-    }
-    return logs;
+    return to_vector<PartitionLog*>(of(kind), [](const auto& log) { return log.second.get(); });
 }
 
 std::vector<PartitionLog*> DirectoryLogs::all() const {

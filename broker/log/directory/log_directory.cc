@@ -2,13 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "broker/log/directory/directory_load.h"
-#include "broker/log/directory/remote_topics.h"
 #include "broker/log/directory/retention_checks.h"
 #include "broker/log/directory/scrub.h"
 #include "broker/log/partition/full_disk.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
 #include "lib/runtime/parallel_for.h"
@@ -22,6 +24,20 @@ constexpr std::int64_t kUsualInitialDelayMs = 30'000;
 constexpr std::uint64_t kLowRetentionSeconds = 5;
 constexpr auto kCurrent = DirectoryLogs::Kind::current;
 constexpr auto kFuture = DirectoryLogs::Kind::future;
+
+// If Apache Kafka has used tiered storage for a topic, only it can read those objects.
+void warn_once_of_remote_topic(const PartitionLog& log, std::set<std::string>& reported) {
+    if (!log.config().has_bucket && log.config().has_remote_storage && !log.has_remote_part() &&
+        reported.insert(log.partition().topic).second) {
+        log_warning(
+            "log",
+            "topic {} has remote.storage.enable=true, but this broker has no bucket. "
+            "Records that are only in remote storage are out of reach, such as those of {} "
+            "below offset {}. Only Apache Kafka can read them. If they are not needed, delete "
+            "that setting of the topic",
+            log.partition().topic, log.partition().to_string(), log.log_start_offset());
+    }
+}
 
 }  // namespace
 
@@ -42,11 +58,10 @@ class LogDirectory::State : public DirectoryHome {
     LoadedDirectory loaded;
     bool has_retention_begun = false;
     Scrub scrub{*this, logs};
-    RetentionChecks retention{runtime().loop, options(), logs.of(kCurrent),
-                              [this] { return is_working(); }};
+    RetentionChecks retention{*this, logs.of(kCurrent)};
 
  private:
-    RemoteTopics x_remote_topics;
+    std::set<std::string> x_remote_topics;  // that have been reported
     bool x_has_had_room = false;
     std::uint64_t x_low_seconds = 0;
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
@@ -64,7 +79,7 @@ void LogDirectory::State::check_every_second() {
     std::vector<std::shared_ptr<LogFile>> journaled;
     for (const auto& [partition, log] : logs.of(kCurrent)) {
         log->durability().flush_when_due();
-        x_remote_topics.check(*log);
+        warn_once_of_remote_topic(*log, x_remote_topics);
         if (log->durability().is_journaled()) {
             journaled.push_back(log->parts().segments().active().log_file());
         }

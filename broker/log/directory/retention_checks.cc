@@ -19,10 +19,6 @@ bool is_occupied(const PartitionLog& log) {
 
 }  // namespace
 
-RetentionChecks::RetentionChecks(runtime::Loop& loop, const LogDirectoryOptions& options,
-                                 const Logs& logs, std::function<bool()> is_working)
-    : x_loop(loop), x_options(options), x_logs(logs), x_is_working(std::move(is_working)) {}
-
 void RetentionChecks::check() {
     x_is_due = true;
     resume();
@@ -81,7 +77,7 @@ bool RetentionChecks::is_eligible(const PartitionLog& log) {
 }
 
 void RetentionChecks::go_on(const TopicPartition& from, bool has_loaded) {
-    if (!x_is_working()) {
+    if (!x_home.is_working()) {
         return;
     }
     auto next = x_logs.lower_bound(from);

@@ -2,27 +2,19 @@
 // time where indexes have to be read first.
 #pragma once
 
-#include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 
-#include "broker/log/partition/partition_log.h"
+#include "broker/log/directory/directory_logs.h"
 #include "lib/runtime/life.h"
 
 namespace millrace::broker::log {
 
-struct LogDirectoryOptions;
-
 class RetentionChecks {
  public:
-    using Logs = std::map<TopicPartition, std::unique_ptr<PartitionLog>>;
-
-    // The references outlive this object. is_working is false once the directory is closed or
-    // offline.
-    RetentionChecks(runtime::Loop& loop, const LogDirectoryOptions& options, const Logs& logs,
-                    std::function<bool()> is_working);
+    // Both outlive this object.
+    RetentionChecks(DirectoryHome& home, const LogMap& logs) : x_home(home), x_logs(logs) {}
 
     // Checks all logs, after the check that is running.
     void check();
@@ -39,10 +31,10 @@ class RetentionChecks {
     void load(PartitionLog& log);
     void warn_of_unassigned();
 
-    runtime::Loop& x_loop;
-    const LogDirectoryOptions& x_options;
-    const Logs& x_logs;
-    std::function<bool()> x_is_working;
+    DirectoryHome& x_home;
+    runtime::Loop& x_loop = x_home.runtime().loop;
+    const LogDirectoryOptions& x_options = x_home.options();
+    const LogMap& x_logs;
     bool x_is_due = false;
     bool x_is_running = false;
     std::set<TopicPartition> x_passed_over;          // they were being compacted or moved
