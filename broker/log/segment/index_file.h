@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "broker/log/files/log_file.h"
@@ -60,6 +61,36 @@ class IndexFile {
     mutable Bytes x_last;      // the last entry, once known: an append compares with it
     mutable bool x_is_damaged = false;
     bool x_is_detached = false;
+};
+
+// What the offset index and the time index share. Stored offsets are relative to the segment.
+template <class Entry, std::size_t kBytes>
+class SparseIndex {
+ public:
+    static constexpr std::size_t kEntryBytes = kBytes;
+
+    SparseIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset)
+        : x_file(std::move(file), kEntryBytes), x_base_offset(base_offset) {}
+
+    IndexFile& file() { return x_file; }
+    const IndexFile& file() const { return x_file; }
+    Result<std::optional<Entry>> last() const {
+        if (x_file.count() == 0) {
+            return std::nullopt;
+        }
+        return decode(TRY(x_file.entry(x_file.count() - 1)));
+    }
+    // Drops entries of offsets at or above.
+    Status truncate_to(std::int64_t offset) {
+        const auto stays = [&](BytesView entry) { return decode(entry).offset < offset; };
+        return x_file.truncate(TRY(x_file.count_while(stays)));
+    }
+
+ protected:
+    Entry decode(BytesView entry) const { return Entry::decode(entry, x_base_offset); }
+
+    IndexFile x_file;
+    std::int64_t x_base_offset;
 };
 
 }  // namespace millrace::broker::log

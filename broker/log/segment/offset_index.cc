@@ -7,9 +7,6 @@
 
 namespace millrace::broker::log {
 
-OffsetIndex::OffsetIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset)
-    : x_file(std::move(file), kEntryBytes), x_base_offset(base_offset) {}
-
 Status OffsetIndex::adopt(std::uint64_t file_bytes, std::uint64_t log_bytes) {
     TRY(x_file.adopt(file_bytes));
     if (const auto entry = TRY(last())) {
@@ -20,10 +17,10 @@ Status OffsetIndex::adopt(std::uint64_t file_bytes, std::uint64_t log_bytes) {
     return {};
 }
 
-OffsetPosition OffsetIndex::decode(BytesView entry) const {
+OffsetPosition OffsetPosition::decode(BytesView entry, std::int64_t base_offset) {
     wire::Reader in(entry);
     const std::int32_t relative = in.int32();
-    return {x_base_offset + relative, in.uint32()};
+    return {base_offset + relative, in.uint32()};
 }
 
 Status OffsetIndex::append(const OffsetPosition& entry) {
@@ -52,18 +49,6 @@ Result<OffsetPosition> OffsetIndex::floor(std::int64_t offset) const {
 Result<OffsetPosition> OffsetIndex::floor_position(std::uint64_t position) const {
     return before(TRY(
         x_file.count_while([&](BytesView entry) { return decode(entry).position <= position; })));
-}
-
-Result<std::optional<OffsetPosition>> OffsetIndex::last() const {
-    if (x_file.count() == 0) {
-        return std::nullopt;
-    }
-    return decode(TRY(x_file.entry(x_file.count() - 1)));
-}
-
-Status OffsetIndex::truncate_to(std::int64_t offset) {
-    return x_file.truncate(
-        TRY(x_file.count_while([&](BytesView entry) { return decode(entry).offset < offset; })));
 }
 
 }  // namespace millrace::broker::log

@@ -7,9 +7,6 @@
 
 namespace millrace::broker::log {
 
-TimeIndex::TimeIndex(std::shared_ptr<LogFile> file, std::int64_t base_offset)
-    : x_file(std::move(file), kEntryBytes), x_base_offset(base_offset) {}
-
 Status TimeIndex::adopt(std::uint64_t file_bytes) {
     TRY(x_file.adopt(file_bytes));
     if (const auto entry = TRY(last())) {
@@ -22,10 +19,10 @@ Status TimeIndex::adopt(std::uint64_t file_bytes) {
     return {};
 }
 
-TimestampOffset TimeIndex::decode(BytesView entry) const {
+TimestampOffset TimestampOffset::decode(BytesView entry, std::int64_t base_offset) {
     wire::Reader in(entry);
     const std::int64_t timestamp = in.int64();
-    return {timestamp, x_base_offset + in.int32()};
+    return {timestamp, base_offset + in.int32()};
 }
 
 Status TimeIndex::append(const TimestampOffset& entry) {
@@ -49,18 +46,6 @@ Result<TimestampOffset> TimeIndex::before(std::int64_t timestamp) const {
         return TimestampOffset{-1, x_base_offset};
     }
     return decode(TRY(x_file.entry(count - 1)));
-}
-
-Result<std::optional<TimestampOffset>> TimeIndex::last() const {
-    if (x_file.count() == 0) {
-        return std::nullopt;
-    }
-    return decode(TRY(x_file.entry(x_file.count() - 1)));
-}
-
-Status TimeIndex::truncate_to(std::int64_t offset) {
-    return x_file.truncate(
-        TRY(x_file.count_while([&](BytesView entry) { return decode(entry).offset < offset; })));
 }
 
 }  // namespace millrace::broker::log
