@@ -265,9 +265,8 @@ Status LogMove::append(const CopiedPiece& piece) {
         // below the recovery point.
         end_pause();
         x_phase = Phase::copying;
-        if (const Status rolled = x_future->parts().roller().roll_to(piece.log_end); !rolled) {
-            return x_future->parts().life().take_offline_unless_busy(rolled.error());
-        }
+        TRY(x_future->parts().life().offline_unless_busy(
+            x_future->parts().roller().roll_to(piece.log_end)));
     }
     x_has_caught_up = x_future->log_end_offset() >= piece.log_end;
     return {};

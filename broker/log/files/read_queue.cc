@@ -32,18 +32,14 @@ void ReadQueue::start_soon() {
     if (std::exchange(x_is_start_scheduled, true)) {
         return;
     }
-    x_loop.at_turn_end([weak = weak_from_this()] {
-        const auto queue = weak.lock();
-        if (!queue) {
-            return;
-        }
-        queue->x_is_start_scheduled = false;
-        for (Line& line : queue->x_lines) {
-            while (!line.waiting.empty() && line.busy_threads < queue->threads_for(line)) {
-                queue->start_group(line);
+    x_loop.at_turn_end(while_alive([this] {
+        x_is_start_scheduled = false;
+        for (Line& line : x_lines) {
+            while (!line.waiting.empty() && line.busy_threads < threads_for(line)) {
+                start_group(line);
             }
         }
-    });
+    }));
 }
 
 void ReadQueue::start_group(Line& line) {
@@ -67,15 +63,13 @@ void ReadQueue::start_group(Line& line) {
                 read->run();
             }
         },
-        [weak = weak_from_this(), &line, group = std::move(group)] {
-            if (const auto queue = weak.lock()) {
-                --line.busy_threads;
-                queue->start_soon();
-                for (const auto& read : group) {
-                    read->end();
-                }
+        while_alive([this, &line, group = std::move(group)] {
+            --line.busy_threads;
+            start_soon();
+            for (const auto& read : group) {
+                read->end();
             }
-        });
+        }));
 }
 
 }  // namespace millrace::broker::log

@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/log/files/shared_owner.h"
 #include "lib/runtime/disk_pool.h"
 
 namespace millrace::broker::log {
@@ -25,7 +26,7 @@ class QueuedRead {
     virtual void end() = 0;
 };
 
-class ReadQueue : public std::enable_shared_from_this<ReadQueue> {
+class ReadQueue : public SharedOwner {
  public:
     // A read never waits behind those of another kind.
     enum class Kind : std::uint8_t {

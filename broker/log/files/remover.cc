@@ -70,11 +70,11 @@ void Remover::set_urgent(bool is_urgent) {
 }
 
 void Remover::end_delay_after(Duration delay, std::uint64_t number) {
-    x_loop.run_after(delay, [weak = weak_from_this(), number] {
-        if (const auto self = weak.lock(); self && self->x_delayed.contains(number)) {
-            self->x_delayed.extract(number).mapped()();
-        }
-    });
+    x_loop.run_after(delay, while_alive([this, number] {
+                         if (x_delayed.contains(number)) {
+                             x_delayed.extract(number).mapped()();
+                         }
+                     }));
 }
 
 void Remover::add(std::vector<std::string> paths, bool is_tree) {
@@ -90,11 +90,7 @@ void Remover::start_step() {
     }
     x_disk.submit(
         x_lane, [removal = x_removals.front(), &files = x_files] { removal->step(files); },
-        [weak = weak_from_this(), begun = x_loop.now()] {
-            if (const auto self = weak.lock()) {
-                self->end_step(self->x_loop.now() - begun);
-            }
-        });
+        while_alive([this, begun = x_loop.now()] { end_step(x_loop.now() - begun); }));
 }
 
 void Remover::end_step(Duration took) {
@@ -108,22 +104,15 @@ void Remover::end_step(Duration took) {
         x_removals.pop_front();
     } else if (!removal.has_freed_much) {
         // The others may need no descriptor.
-        x_loop.run_after(kRemovalRetry, [weak = weak_from_this(), path = removal.paths.front()] {
-            if (const auto self = weak.lock()) {
-                self->remove_tree(path);
-            }
-        });
+        x_loop.run_after(kRemovalRetry,
+                         while_alive([this, path = removal.paths.front()] { remove_tree(path); }));
         x_removals.pop_front();
     } else if (!x_is_urgent && x_reads.are_producers_active() &&
                x_loop.now() - removal.asked_at < kPatience) {
         pause = std::min(took * kPausePerStep, kStepPauseMax);
     }
     if (pause > Duration{}) {
-        x_loop.run_after(pause, [weak = weak_from_this()] {
-            if (const auto self = weak.lock()) {
-                self->start_step();
-            }
-        });
+        x_loop.run_after(pause, while_alive([this] { start_step(); }));
     } else if (!x_removals.empty()) {
         start_step();
     }

@@ -10,11 +10,12 @@
 #include <vector>
 
 #include "broker/log/files/read_queue.h"
+#include "broker/log/files/shared_owner.h"
 #include "lib/runtime/file_system.h"
 
 namespace millrace::broker::log {
 
-class Remover : public std::enable_shared_from_this<Remover> {
+class Remover : public SharedOwner {
  public:
     static constexpr std::uint64_t kStepBytes = 8 << 20;
     // There are no pauses for a removal that was asked for so long ago, so the queue stays short.

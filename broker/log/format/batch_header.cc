@@ -98,6 +98,12 @@ bool batch_checksum_ok(BytesView batch) {
     return static_cast<std::uint32_t>(sum) == header->crc;
 }
 
+std::optional<BatchHeader> parse_intact_batch(BytesView bytes) {
+    const auto header = parse_batch_header(bytes);
+    const bool is_whole = header && header->size <= bytes.size();
+    return is_whole && batch_checksum_ok(bytes.first(header->size)) ? header : std::nullopt;
+}
+
 std::optional<TransactionMarker> parse_marker(BytesView batch) {
     const auto header = parse_batch_header(batch);
     if (!header || !header->control() || header->compressed()) {

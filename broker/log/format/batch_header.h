@@ -64,6 +64,8 @@ std::optional<BatchHeader> parse_batch_header(BytesView bytes);
 
 // The checksum of a whole batch: CRC-32C for magic 2, CRC-32 before.
 bool batch_checksum_ok(BytesView batch);
+// The header at the start of bytes, if its batch is complete and has the right checksum.
+std::optional<BatchHeader> parse_intact_batch(BytesView bytes);
 
 // What a transaction marker says. Nothing for other control records and for bytes that are none.
 struct TransactionMarker {

@@ -61,13 +61,12 @@ std::string encode_offset_checkpoint(const OffsetCheckpoint& offsets) {
 Result<OffsetCheckpoint> decode_offset_checkpoint(std::string_view text) {
     OffsetCheckpoint offsets;
     for (const std::vector<std::string>& line : TRY(checkpoint_lines(text, 3))) {
-        const auto partition = parse_integer<std::int64_t>(line[1]);
+        const auto partition = parse_integer<std::int32_t>(line[1]);
         const auto offset = parse_integer<std::int64_t>(line[2]);
-        if (!partition || !offset || *partition < 0 ||
-            *partition > std::numeric_limits<std::int32_t>::max()) {
+        if (!partition || !offset || *partition < 0) {
             return fail(Errc::malformed, "a checkpoint line that is not: topic partition offset");
         }
-        offsets[{line[0], kafka::PartitionId(static_cast<std::int32_t>(*partition))}] = *offset;
+        offsets[{line[0], kafka::PartitionId(*partition)}] = *offset;
     }
     return offsets;
 }
@@ -118,10 +117,7 @@ Result<StoredSuspects> read_suspects(runtime::FileSystem& files, const std::stri
         return StoredSuspects{};
     }
     auto listed = [&]() -> Result<OffsetCheckpoint> {
-        if (!bytes) {
-            return fail(bytes.error());
-        }
-        if (bytes->empty()) {  // it is never written without its version and count
+        if (TRY(bytes).empty()) {  // it is never written without its version and count
             return fail(Errc::malformed, "the file is empty");
         }
         return decode_offset_checkpoint(as_text(*bytes));

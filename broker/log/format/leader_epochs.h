@@ -33,7 +33,6 @@ class LeaderEpochs {
     // Notes an earlier start of an epoch, or an epoch between two known ones, that damage had
     // hidden. Returns false and changes nothing if that contradicts the other entries.
     bool amend(const EpochStart& start);
-    void clear() { x_entries.clear(); }
 
     std::int32_t latest() const { return x_entries.empty() ? -1 : x_entries.back().epoch; }
     std::int32_t epoch_at(std::int64_t offset) const;

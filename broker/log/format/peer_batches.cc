@@ -24,11 +24,8 @@ Status PeerBatches::take(Bytes response) {
     x_response = std::move(response);
     x_first_offset = x_wanted;
     x_batches.clear();
-    for (BytesView rest = x_response; const auto header = parse_batch_header(rest);
+    for (BytesView rest = x_response; const auto header = parse_intact_batch(rest);
          rest = rest.subspan(header->size)) {
-        if (header->size > rest.size() || !batch_checksum_ok(rest.first(header->size))) {
-            break;
-        }
         if (!x_batches.empty() && header->base_offset < x_batches.back().header.next_offset()) {
             x_batches.pop_back();  // either of the two offsets may be the damaged one
             break;

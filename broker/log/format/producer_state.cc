@@ -14,19 +14,15 @@ namespace {
 
 constexpr std::int64_t kSequences = std::int64_t{1} << 31;
 
-ProducerVerdict refuse_producer(ErrorCode error, std::string message) {
-    return {error, std::move(message), std::nullopt};
-}
-
 bool follows(std::int32_t last, std::int32_t next) {
     return last < 0 ? next == 0 : next == advance_sequence(last, 1);
 }
 
 ProducerVerdict check_marker(const ProducerEntry& entry, const TransactionMarker& marker) {
     if (entry.coordinator_epoch > marker.coordinator_epoch) {
-        return refuse_producer(ErrorCode::transaction_coordinator_fenced,
-                               fmt::format("marker of coordinator epoch {}, last was {}",
-                                           marker.coordinator_epoch, entry.coordinator_epoch));
+        return {ErrorCode::transaction_coordinator_fenced,
+                fmt::format("marker of coordinator epoch {}, last was {}", marker.coordinator_epoch,
+                            entry.coordinator_epoch)};
     }
     return {};
 }
@@ -42,15 +38,14 @@ ProducerVerdict check_sequence(const ProducerEntry& entry, const BatchHeader& ba
     }
     const std::int32_t last = same_epoch ? entry.last_sequence() : -1;
     if (entry.epoch >= 0 && !follows(last, batch.base_sequence)) {
-        return refuse_producer(
-            ErrorCode::out_of_order_sequence_number,
-            fmt::format("producer {} epoch {}: sequence {} does not follow {}", batch.producer_id,
-                        batch.producer_epoch, batch.base_sequence, last));
+        return {ErrorCode::out_of_order_sequence_number,
+                fmt::format("producer {} epoch {}: sequence {} does not follow {}",
+                            batch.producer_id, batch.producer_epoch, batch.base_sequence, last)};
     }
     if (entry.transaction_first_offset && !batch.transactional()) {
-        return refuse_producer(
+        return {
             ErrorCode::invalid_txn_state,
-            fmt::format("producer {} wrote outside of its open transaction", batch.producer_id));
+            fmt::format("producer {} wrote outside of its open transaction", batch.producer_id)};
     }
     return {};
 }
@@ -90,17 +85,17 @@ ProducerVerdict ProducerState::check(const BatchHeader& batch,
     }
     const ProducerEntry& entry = found->second;
     if (batch.producer_epoch < entry.epoch) {
-        return refuse_producer(ErrorCode::invalid_producer_epoch,
-                               fmt::format("producer {}: epoch {} is below the last one, {}",
-                                           batch.producer_id, batch.producer_epoch, entry.epoch));
+        return {ErrorCode::invalid_producer_epoch,
+                fmt::format("producer {}: epoch {} is below the last one, {}", batch.producer_id,
+                            batch.producer_epoch, entry.epoch)};
     }
     // Without an open transaction a repeated marker is harmless. No epoch follows the highest one.
     if (bumps_epoch && batch.producer_epoch == entry.epoch && entry.transaction_first_offset &&
         entry.epoch < INT16_MAX) {
-        return refuse_producer(ErrorCode::invalid_producer_epoch,
-                               fmt::format("producer {}: the marker is late, because a transaction "
-                                           "has begun in its epoch {}",
-                                           batch.producer_id, entry.epoch));
+        return {ErrorCode::invalid_producer_epoch,
+                fmt::format("producer {}: the marker is late, because a transaction "
+                            "has begun in its epoch {}",
+                            batch.producer_id, entry.epoch)};
     }
     if (batch.control()) {
         return marker ? check_marker(entry, *marker) : ProducerVerdict{};
@@ -212,10 +207,6 @@ void ProducerState::expire(std::int64_t now_millis, std::int64_t expiration_mill
         return !entry.transaction_first_offset &&
                entry.last_timestamp <= now_millis - expiration_millis;  // clients set the former
     });
-}
-
-void ProducerState::clear() {
-    *this = {};
 }
 
 void ProducerState::forget_transaction(std::int64_t producer_id) {

@@ -66,7 +66,7 @@ struct EndedTransaction {
 struct ProducerVerdict {
     kafka::ErrorCode error = kafka::ErrorCode::none;
     std::string message;
-    std::optional<ProducerBatch> duplicate;  // the batch is in the log already, here
+    std::optional<ProducerBatch> duplicate = std::nullopt;  // the batch is in the log already, here
 };
 
 class ProducerState {
@@ -88,7 +88,6 @@ class ProducerState {
 
     // Forgets producers without an open transaction that were silent for so long.
     void expire(std::int64_t now_millis, std::int64_t expiration_millis);
-    void clear();
     // Forgets the producers without an open transaction if this is the epoch of a new cut-over.
     void begin_epoch(std::int32_t leader_epoch);
     std::int32_t cut_over() const { return x_cut_over; }

@@ -22,10 +22,7 @@ constexpr std::size_t kCodecSetupBytes = 1024;
 constexpr std::size_t kQuickInflatedMax = std::size_t{64} * 1024;
 
 ValidBatch refuse_batch(ErrorCode error, std::string message) {
-    ValidBatch refused;
-    refused.error = error;
-    refused.message = std::move(message);
-    return refused;
+    return {.error = error, .message = std::move(message)};
 }
 
 ValidBatch check_header(const BatchHeader& header, const LogConfig& config) {

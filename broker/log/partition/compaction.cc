@@ -12,6 +12,7 @@
 #include "broker/log/partition/log_retention.h"
 #include "broker/log/partition/lost_files.h"
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::log {
 
@@ -71,8 +72,16 @@ CompactionPlan compaction_plan_of(const LogParts& log) {
     return plan;
 }
 
+// A missing segment file is no error.
 void prepare_compaction(LogParts& log, LookUpDone then) {
-    load_indexes(log, {.first_offset = log.segments().cleaned_to().value_or(0)}, std::move(then));
+    const auto load = [](LogView& view) -> Status {
+        for (const auto& [base_offset, segment] : view.segments()) {
+            TRY(view.load_indexes(*segment));
+            TRY(segment->first_timestamp());
+        }
+        return {};
+    };
+    look_up(log, {.first_offset = log.segments().cleaned_to().value_or(0)}, load, std::move(then));
 }
 
 void compact(LogParts& log, const CompactionPlan& plan, CompactionJob job) {
@@ -224,12 +233,8 @@ Status Compaction::prepare() {
     // What a compaction left that failed half-way: with a crash it would take the .swap files behind it along.
     for (const auto& entry : TRY(x_files.list(x_directory))) {
         const auto file = parse_segment_file_name(entry.name);
-        if (!file || file->state != kCleanedSuffix) {
-            continue;
-        }
-        const Status removed = x_files.remove(x_directory + "/" + entry.name);
-        if (!removed && removed.error().code != Errc::not_found) {
-            return removed;
+        if (file && file->state == kCleanedSuffix) {
+            TRY(ignore_missing(x_files.remove(x_directory + "/" + entry.name)));
         }
     }
     // An earlier .swap file that has its name by now must have it after a crash, too: beside a new .cleaned one it counts as undone.
@@ -381,11 +386,7 @@ Status Compaction::begin_copying(LogParts& log) {
     }
     std::erase_if(x_sources,
                   [&](const Source& source) { return source.facts.base_offset >= x_keys_end; });
-    std::vector<SegmentFacts> facts;
-    for (const Source& source : x_sources) {
-        facts.push_back(source.facts);
-    }
-    x_groups = group_segments(facts, x_config);
+    x_groups = group_segments(to_vector<SegmentFacts>(x_sources, &Source::facts), x_config);
     // Horizons pass by the time of expiry, which may lag, and new ones count from the present.
     const std::int64_t expiry = std::min(log.expiry_millis(), x_now_millis);
     const std::int64_t lag = x_now_millis - expiry;

@@ -75,7 +75,7 @@ Result<bool> find_end(LogParts& log, std::int64_t closed_at) {
         return true;
     }
     const std::uint64_t start = TRY(active.last_indexed_position());
-    BatchCursor walk = TRY(active.cursor(start));
+    BatchCursor walk = active.cursor(start);
     walk.expect_offsets(active.base_offset(), offset_limit_of(active.base_offset()));
     bool lacks_epoch = false;
     while (const auto header = TRY(walk.next_intact())) {

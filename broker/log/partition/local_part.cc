@@ -104,8 +104,8 @@ Result<bool> roll_for_upload(PartitionLog& log) {
             segments.all().size()) {
         return false;
     }
-    const Status rolled = parts.roller().roll();
-    return rolled ? Result<bool>(true) : parts.life().take_offline_unless_busy(rolled.error());
+    TRY(parts.life().offline_unless_busy(parts.roller().roll()));
+    return true;
 }
 
 bool has_local_excess(const PartitionLog& log) {

@@ -26,10 +26,6 @@ std::unexpected<Error> LogLife::take_offline(const Error& error) {
     return fail(error);
 }
 
-std::unexpected<Error> LogLife::take_offline_unless_busy(const Error& error) {
-    return error.code == Errc::busy ? fail(error) : take_offline(error);
-}
-
 void LogLife::discard() {
     x_is_discarded = true;
     (void)take_offline({Errc::not_found, "the log was deleted"});

@@ -33,8 +33,12 @@ class LogLife {
     void set_only_replica(bool is_only) { x_is_only_replica = is_only; }
     // Notes the first failure and tells the log directory. Returns the error.
     std::unexpected<Error> take_offline(const Error& error);
+    Status offline_on_error(const Status& done) { return done ? done : take_offline(done.error()); }
     // For work that leaves the log in order when it finds no descriptor, and is tried again.
-    std::unexpected<Error> take_offline_unless_busy(const Error& error);
+    template <class T>
+    Result<T> offline_unless_busy(const Result<T>& done) {
+        return done || done.error().code == Errc::busy ? done : take_offline(done.error());
+    }
     // The directory is being deleted, which is no failure of the disk.
     void discard();
 

@@ -2,6 +2,8 @@
 // broker/log alone; other modules use PartitionLog.
 #pragma once
 
+#include <vector>
+
 #include "broker/log/format/leader_epochs.h"
 #include "broker/log/format/log_ends.h"
 #include "broker/log/format/retention.h"
@@ -10,7 +12,6 @@
 #include "broker/log/partition/durability.h"
 #include "broker/log/partition/log_home.h"
 #include "broker/log/partition/log_life.h"
-#include "broker/log/partition/parked_reads.h"
 #include "broker/log/partition/producer_history.h"
 #include "broker/log/partition/segment_roller.h"
 #include "broker/log/partition/tier_link.h"
@@ -21,6 +22,8 @@
 #include "broker/log/segment/segment_set.h"
 
 namespace millrace::broker::log {
+
+class BackgroundRead;
 
 class LogParts : public LogHome {
  public:
@@ -43,7 +46,8 @@ class LogParts : public LogHome {
     auto& doubts(this auto& self) { return self.x_doubts; }
     RetentionDelay& retention_delay() { return x_retention_delay; }
     FreshOffsets& fresh() { return x_fresh; }
-    ParkedReads& parked_reads() { return x_parked_reads; }
+    // Reads that no fetch has used yet, and that the next one for the same offset may take.
+    auto& parked_reads() { return x_parked_reads; }
     std::weak_ptr<LogParts> weak() { return watch(*this); }
 
     LogEnds ends() const;
@@ -83,7 +87,7 @@ class LogParts : public LogHome {
     Doubts x_doubts;
     RetentionDelay x_retention_delay;
     FreshOffsets x_fresh;
-    ParkedReads x_parked_reads;
+    std::vector<std::shared_ptr<BackgroundRead>> x_parked_reads;
 };
 
 }  // namespace millrace::broker::log

@@ -161,8 +161,7 @@ Result<bool> apply_retention(LogParts& log) {
     if (!log.life().is_working() || log.claims().is_rewriting() || log.life().is_paused()) {
         return false;
     }
-    const Result<bool> dropped = retain(log);
-    return dropped ? dropped : log.life().take_offline_unless_busy(dropped.error());
+    return log.life().offline_unless_busy(retain(log));
 }
 
 std::optional<std::uint64_t> expired_bytes(const LogParts& log) {

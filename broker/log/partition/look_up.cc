@@ -19,14 +19,6 @@ Status check_readable(const LogParts* log) {
     return log->life().is_closed() ? fail(Errc::shutting_down, "the log is closed") : Status{};
 }
 
-Status load_indexes_of_view(LogView& view) {
-    for (const auto& [base_offset, segment] : view.segments()) {
-        TRY(view.load_indexes(*segment));
-        TRY(segment->first_timestamp());
-    }
-    return {};
-}
-
 }  // namespace
 
 struct LookUp::Copies {
@@ -114,9 +106,7 @@ Status LookUp::take_findings(LogParts* log) {
         if (!log->segments().contains(*original)) {
             has_changed = true;
         } else if (copy != copies.end()) {
-            if (const Status taken = original->take_findings(*copy->second); !taken) {
-                return log->life().take_offline(taken.error());
-            }
+            TRY(log->life().offline_on_error(original->take_findings(*copy->second)));
         }
     }
     if (!x_status && x_status.error().code == Errc::io_error) {
@@ -141,19 +131,13 @@ void look_up(LogParts& log, LookUpRange range, LookUpWork work, LookUpDone then)
     const ReadQueue::Kind kind = range.kind();
     ReadQueue& queue = log.context().reads;
     if (queue.is_full(kind)) {
-        log.loop().post([alive = queue.weak_from_this(), then = std::move(then)]() mutable {
-            if (!alive.expired()) {
-                then(fail(Errc::busy, "too many reads are waiting for the disk"));
-            }
-        });
+        log.loop().post(queue.while_alive([then = std::move(then)]() mutable {
+            then(fail(Errc::busy, "too many reads are waiting for the disk"));
+        }));
         return;
     }
     queue.add(std::make_shared<LookUp>(log, std::move(range), std::move(work), std::move(then)),
               kind);
-}
-
-void load_indexes(LogParts& log, LookUpRange range, LookUpDone then) {
-    look_up(log, std::move(range), load_indexes_of_view, std::move(then));
 }
 
 }  // namespace millrace::broker::log

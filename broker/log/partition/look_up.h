@@ -39,8 +39,6 @@ using LookUpWork = std::move_only_function<Status(LogView& view)>;
 using LookUpDone = std::move_only_function<void(const Status&)>;
 
 void look_up(LogParts& log, LookUpRange range, LookUpWork work, LookUpDone then);
-// Loads the indexes and the first timestamps of segments. A missing segment file is no error.
-void load_indexes(LogParts& log, LookUpRange range, LookUpDone then);
 
 // One such read: begin and end run on the loop, and run on a thread between them.
 class LookUp final : public QueuedRead {

@@ -231,8 +231,7 @@ Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {
     if (offset > log_start_offset()) {
         remove_kept_files(*x_parts);
     }
-    const Status done = restart_log_at(*x_parts, offset);
-    return done ? done : x_parts->life().take_offline(done.error());
+    return x_parts->life().offline_on_error(restart_log_at(*x_parts, offset));
 }
 
 std::vector<SegmentDamage> PartitionLog::damage() const {

@@ -19,6 +19,7 @@ constexpr int kEmptySegmentsMax = 1000;                 // that one read passes
 constexpr std::size_t kEmptyHeadersWindow = 4096;
 constexpr std::uint32_t kVerifiedOnLoopMax = 16 << 10;  // bytes of one read
 constexpr Duration kParkedFor = 5s;
+constexpr std::size_t kParkedReadsMax = 8;
 constexpr std::size_t kListedBatchesMax = 8192;
 constexpr std::size_t kListingWindow = 4096;
 constexpr std::uint32_t kTinyReadBytesMax = 8 << 10;
@@ -354,7 +355,11 @@ void BackgroundRead::park() {
     if (!log || (x_outcome && (!*x_outcome || (*x_outcome)->size == 0))) {
         return;
     }
-    log->parked_reads().add(shared_from_this());
+    auto& parked = log->parked_reads();
+    if (parked.size() >= kParkedReadsMax) {
+        parked.erase(parked.begin());
+    }
+    parked.push_back(shared_from_this());
     expire_later(*log);
 }
 
@@ -363,7 +368,7 @@ void BackgroundRead::expire_later(LogParts& log) {
         const auto read = weak.lock();
         const auto alive = read ? read->x_log.lock() : nullptr;
         if (alive && read->is_done()) {
-            alive->parked_reads().take([&](const auto& parked) { return &parked == read.get(); });
+            std::erase(alive->parked_reads(), read);
         } else if (alive) {
             read->expire_later(*alive);
         }
@@ -408,10 +413,12 @@ std::uint64_t RecordReader::estimate(const ReadRequest& range) const {
 }
 
 std::shared_ptr<BackgroundRead> RecordReader::start(const RecordRequest& request) {
-    runtime::Loop& loop = x_log.loop();
-    const auto is_suitable = [&](const BackgroundRead& read) { return suits(read, request); };
-    if (std::shared_ptr<BackgroundRead> read = x_log.parked_reads().take(is_suitable)) {
-        loop.cancel(read->x_expiry);
+    auto& parked = x_log.parked_reads();
+    const auto is_suitable = [&](const auto& read) { return suits(*read, request); };
+    if (const auto found = std::ranges::find_if(parked, is_suitable); found != parked.end()) {
+        std::shared_ptr<BackgroundRead> read = std::move(*found);
+        parked.erase(found);
+        x_log.loop().cancel(read->x_expiry);
         return read;
     }
     auto read = std::make_shared<BackgroundRead>(x_log, request);

@@ -120,8 +120,8 @@ struct SegmentScan {
 
     // Without checksums the walk ends where they are needed.
     Status walk(bool with_checksums) {
-        BatchCursor cursor = TRY(
-            segment.cursor(position, with_checksums ? kRecoveryWindowBytes : kHeadersWindowBytes));
+        BatchCursor cursor =
+            segment.cursor(position, with_checksums ? kRecoveryWindowBytes : kHeadersWindowBytes);
         cursor.expect_offsets(next_offset, offset_limit);
         if (with_checksums) {
             cursor.verify_checksums();

@@ -60,16 +60,8 @@ bool decides_transaction(const ProducerState& producers, const BatchHeader& head
     if (!header.transactional()) {
         return false;
     }
-    const auto known = producers.producers().find(header.producer_id);
-    return known == producers.producers().end() || !known->second.transaction_first_offset;
-}
-
-// Reads the marker of a control batch that the cursor yielded last.
-Result<std::optional<TransactionMarker>> marker_of(BatchCursor& cursor, const BatchHeader& header) {
-    if (!header.control()) {
-        return std::nullopt;
-    }
-    return parse_marker(TRY(cursor.batch()));
+    const ProducerEntry* known = producers.find(header.producer_id);
+    return known == nullptr || !known->transaction_first_offset;
 }
 
 }  // namespace
@@ -93,7 +85,8 @@ Result<std::optional<AbortedEntry>> replay_batch(ProducerState& producers, Batch
         producers.note_unread(header.base_offset);
         return std::nullopt;
     }
-    return apply_batch(producers, header, TRY(marker_of(cursor, header)));
+    const auto marker = header.control() ? parse_marker(TRY(cursor.batch())) : std::nullopt;
+    return apply_batch(producers, header, marker);
 }
 
 std::optional<AbortedEntry> apply_batch(ProducerState& producers, const BatchHeader& header,
@@ -138,7 +131,7 @@ Result<LeaderEpochs> read_epochs(LogView& view) {
 
 Result<std::int64_t> ProducerReplay::load_snapshot(std::int64_t offset) {
     const LogView::Source& log = x_view.source();
-    x_state.clear();
+    x_state = {};
     for (auto at = x_snapshots.upper_bound(offset); at != x_snapshots.begin();) {
         at = std::prev(at);
         auto decoded = read_producer_snapshot(log.files, log.directory, *at);

@@ -27,9 +27,7 @@ Result<SegmentSet::Iterator> segment_to_repair(LogParts& log, std::int64_t base_
         if (log.segments().end_offset() == base_offset) {
             return fail(Errc::conflict, "the damaged segment has no offsets");
         }
-        if (const Status rolled = log.roller().roll_for_repair(); !rolled) {
-            return log.life().take_offline_unless_busy(rolled.error());
-        }
+        TRY(log.life().offline_unless_busy(log.roller().roll_for_repair()));
     }
     if (log.durability().replaceable_end() < log.segments().end_of(at) ||
         !log.durability().is_settled()) {
@@ -182,9 +180,7 @@ Status SegmentRepair::rewritten(LogParts& log) {
         const std::int64_t base_offset = x_sources[x_edited.front()].facts.base_offset;
         return fail(log.segments().at(base_offset).note_damage(*fault));
     }
-    if (const Status installed = x_rewrite->install(log); !installed) {
-        return log.life().take_offline(installed.error());
-    }
+    TRY(log.life().offline_on_error(x_rewrite->install(log)));
     x_edited.pop_front();
     return rewrite_next(log);
 }
@@ -263,9 +259,7 @@ void SegmentRepair::plan_final_cut(LogParts& log, Next next) {
 }
 
 Status SegmentRepair::install(LogParts& log) {
-    if (const Status installed = install_files(log); !installed) {
-        return log.life().take_offline(installed.error());
-    }
+    TRY(log.life().offline_on_error(install_files(log)));
     end({});
     return {};
 }

@@ -38,13 +38,12 @@ SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const 
       x_room(log.context().writer.space()) {}
 
 Result<bool> SegmentRewrite::advance() {
-    const Status status = x_stage == Stage::prepare ? prepare() : write_piece();
+    const auto is_complete = x_output ? write_piece() : prepare();
     TRY(x_output_queue->drain());
-    TRY(Status(status));
-    return x_stage == Stage::complete;
+    return is_complete;
 }
 
-Status SegmentRewrite::prepare() {
+Result<bool> SegmentRewrite::prepare() {
     // Earlier work may still have to rename files of the same names. Its renames must be durable,
     // because a start discards a .swap file that lies beside a .cleaned one.
     TRY(x_log_queue->drain());
@@ -55,11 +54,10 @@ Status SegmentRewrite::prepare() {
     TRY(x_room.ask(x_source.facts.size + x_later_bytes));
     x_output = TRY(Segment::create(*x_output_queue, x_source.facts.base_offset,
                                    x_source.facts.modified_millis, std::string(kCleanedSuffix)));
-    x_stage = Stage::write;
-    return {};
+    return false;
 }
 
-Status SegmentRewrite::write_piece() {
+Result<bool> SegmentRewrite::write_piece() {
     for (std::uint64_t read = 0; read < kRewritePieceBytes;) {
         const MergedWalk::Step step = TRY(x_walk.next());
         if (!step.batch) {
@@ -67,8 +65,7 @@ Status SegmentRewrite::write_piece() {
             for (const auto& file : x_output->files_to_sync(true)) {
                 TRY(file->sync_data());
             }
-            x_stage = Stage::complete;
-            return {};
+            return true;
         }
         if (step.is_taken) {
             x_taken.add(step.batch->header);
@@ -76,7 +73,7 @@ Status SegmentRewrite::write_piece() {
         read += step.batch->header.size;
         TRY(write_edited(*step.batch));
     }
-    return {};
+    return false;
 }
 
 Status SegmentRewrite::write_edited(const WholeBatch& batch) {
@@ -106,16 +103,12 @@ Status SegmentRewrite::write(const BatchHeader& header, BytesView bytes) {
     TRY(x_output->append(std::span(&pieces, 1), x_index_interval_bytes,
                          x_source.facts.modified_millis));
     x_end_offset = header.next_offset();
-    return sync_when_due(*x_output->log_file(), bytes.size());
-}
-
-Status SegmentRewrite::sync_when_due(runtime::File& file, std::uint64_t bytes) {
-    x_unsynced_bytes += bytes;
+    x_unsynced_bytes += bytes.size();
     if (x_unsynced_bytes < kRewriteSyncBytes) {
         return {};
     }
     x_unsynced_bytes = 0;
-    return file.sync_data();
+    return x_output->log_file()->sync_data();
 }
 
 void SegmentRewrite::discard() {

@@ -35,13 +35,10 @@ class SegmentRewrite {
     Status install(LogParts& log);
 
  private:
-    enum class Stage { prepare, write, complete };
-
-    Status prepare();
-    Status write_piece();
+    Result<bool> prepare();
+    Result<bool> write_piece();
     Status write_edited(const WholeBatch& batch);
     Status write(const BatchHeader& header, BytesView bytes);
-    Status sync_when_due(runtime::File& file, std::uint64_t bytes);
 
     runtime::FileSystem& x_files;
     const std::int32_t x_index_interval_bytes;
@@ -52,7 +49,6 @@ class SegmentRewrite {
     const RepairEdits& x_edits;
     const std::uint64_t x_later_bytes;
     MergedWalk x_walk;
-    Stage x_stage = Stage::prepare;
     TakenBatches x_taken;
     std::int64_t x_end_offset;
     std::shared_ptr<Segment> x_output;

@@ -30,7 +30,7 @@ Result<std::vector<Piece>> split_at_damage(Segment& segment, std::uint64_t posit
     const auto& file = segment.log_file();
     std::vector<Piece> pieces{{segment.base_offset(), position, segment.size()}};
     while (pieces.size() < kPiecesMax) {
-        BatchCursor cursor = TRY(segment.cursor(pieces.back().begin, kCopyBytes));
+        BatchCursor cursor = segment.cursor(pieces.back().begin, kCopyBytes);
         cursor.verify_checksums();
         while (TRY(cursor.next_intact())) {
         }
@@ -42,7 +42,7 @@ Result<std::vector<Piece>> split_at_damage(Segment& segment, std::uint64_t posit
         if (!found) {
             break;
         }
-        BatchCursor behind = TRY(segment.cursor(*found));
+        BatchCursor behind = segment.cursor(*found);
         const auto header = TRY(behind.next_intact());
         if (!header) {
             break;

@@ -19,12 +19,10 @@ void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& se
             paths.push_back(segment->path(suffix));
         }
     }
-    log.context().remover.after_delay(delay, [weak = log.weak(), paths = std::move(paths)] {
-        const auto alive = weak.lock();
-        if (!alive) {
-            return;  // the folder is gone, or was closed: what is left goes at the next load
-        }
-        alive->queue()->run_if_stalled([paths](runtime::FileSystem& files) {
+    Remover& remover = log.context().remover;
+    // If the folder is gone, or was closed, what is left goes at the next load.
+    remover.after_delay(delay, log.while_alive([&log, &remover, paths = std::move(paths)] {
+        log.queue()->run_if_stalled([paths](runtime::FileSystem& files) {
             for (const std::string& path : paths) {
                 if (path.ends_with(std::string(kLogSuffix).append(kDeletedSuffix))) {
                     (void)files.remove(path);
@@ -33,13 +31,9 @@ void remove_later(LogParts& log, const std::vector<std::shared_ptr<Segment>>& se
             return Status{};
         });
         // The files have these names only when the queue has renamed them.
-        alive->queue()->after(
-            [remover = alive->context().remover.weak_from_this(), paths](const Status&) {
-                if (const auto working = remover.lock()) {
-                    working->remove_files(paths);
-                }
-            });
-    });
+        log.queue()->after(
+            remover.while_alive([&remover, paths](const Status&) { remover.remove_files(paths); }));
+    }));
 }
 
 // The output of a compaction may hold what is dropped now, and a crash would bring that back.
@@ -109,13 +103,8 @@ Status apply_truncation(LogParts& log, TruncationPlan plan) {
     if (!plan.active && log.segments().has_remote_part()) {
         log.life().set_suspect(true);  // it gives up more than the cut has asked for
     }
-    const Status cut =
-        plan.active ? cut_files(log, std::move(plan)) : restart_log_at(log, plan.end_offset);
-    return cut ? cut : log.life().take_offline(cut.error());
-}
-
-Status restart_log_at(LogParts& log, std::int64_t offset) {
-    return restart_log_at(log, offset, {.start = offset});
+    return log.life().offline_on_error(plan.active ? cut_files(log, std::move(plan))
+                                                   : restart_log_at(log, plan.end_offset));
 }
 
 Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
@@ -130,8 +119,9 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     TRY(log.producers().remove_snapshots([](std::int64_t) { return true; }));
     TRY(before.write_files ? before.write_files() : log.tier().remove_mark());
     log.segments().put(TRY(Segment::create(*log.queue(), offset, log.now_millis())));
-    const bool lowers_start = before.start < log.segments().start_offset();
-    log.segments().note_truncation(before.start, offset);
+    const std::int64_t start = before.start.value_or(offset);
+    const bool lowers_start = start < log.segments().start_offset();
+    log.segments().note_truncation(start, offset);
     log.producers().replace(std::move(before.producers));
     log.epochs() = std::move(before.epochs);
     log.durability().save_epochs();

@@ -31,16 +31,15 @@ Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last
 // These three are in truncate.cc. For a cut, the segments of the view must be unchanged, and an
 // error takes the log offline.
 Status apply_truncation(LogParts& log, TruncationPlan plan);
-// Drops all records, and begins an empty segment at the offset.
-Status restart_log_at(LogParts& log, std::int64_t offset);
 // What a restarted log knows about the offsets below its segment.
 struct Prehistory {
-    std::int64_t start = 0;
+    std::optional<std::int64_t> start = std::nullopt;  // if it is below that segment
     LeaderEpochs epochs = {};
     ProducerState producers = {};
     std::function<Status()> write_files = nullptr;  // runs while the log has no segment
 };
-Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before);
+// Drops all records, and begins an empty segment at the offset.
+Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before = {});
 // Takes segments out of the log: renamed at once, removed after a delay. A cut has none: beside a
 // new segment of the same name, a .deleted file says that it was compacted.
 Status drop_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last,

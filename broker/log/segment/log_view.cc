@@ -184,12 +184,6 @@ Result<std::uint64_t> verify_ahead(const LogView& view, const Start& start, std:
     return std::min(end.position, limit);  // the pages behind the limit may have been evicted
 }
 
-ReadResult nothing_at(std::int64_t offset) {
-    ReadResult result;
-    result.end_offset = offset;
-    return result;
-}
-
 using Wanted = std::function<bool(std::int64_t timestamp, std::int64_t offset)>;
 
 // The first record of a batch, or of a message of formats 0 and 1 with those inside it, that a predicate holds for.
@@ -221,7 +215,7 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogView& view, Segment
         const auto first = TRY(segment.find(view.segments().start_offset()));
         start = std::max(start, first ? first->position : segment.size());
     }
-    BatchCursor walk = TRY(segment.cursor(start));
+    BatchCursor walk = segment.cursor(start);
     walk.expect_offsets(at->first, view.segments().end_of(at));
     walk.expect_epochs(view.source().epochs);  // the answer names the epoch
     while (const auto header = TRY(walk.next())) {
@@ -288,11 +282,11 @@ Result<ReadResult> LogView::read(const ReadRequest& request) {
     }
     const std::int64_t bound = std::min(request.upper_bound, segments().end_offset());
     if (request.offset >= bound) {
-        return nothing_at(request.offset);
+        return ReadResult{.end_offset = request.offset};
     }
     const auto start = TRY(find_start(*this, request.offset));
     if (!start || start->base_offset >= bound) {
-        return nothing_at(request.offset);
+        return ReadResult{.end_offset = request.offset};
     }
     Segment& segment = *start->segment->second;
     std::uint64_t verified_end = 0;
@@ -313,7 +307,7 @@ Result<ReadResult> LogView::read(const ReadRequest& request) {
         stop.position = stop.offset <= bound ? stop.position : start->position;
     }
     if (stop.position <= start->position) {
-        return nothing_at(request.offset);
+        return ReadResult{.end_offset = request.offset};
     }
     ReadResult result{.file = segment.log_file(),
                       .position = start->position,
@@ -430,7 +424,7 @@ Result<std::optional<TimestampAndOffset>> LogView::offset_of_max_timestamp() {
     if (!place) {
         return std::nullopt;
     }
-    BatchCursor walk = TRY(newest->cursor(place->position));
+    BatchCursor walk = newest->cursor(place->position);
     const auto header = TRY(walk.next());
     if (!header) {
         return std::nullopt;

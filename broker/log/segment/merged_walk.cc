@@ -36,7 +36,8 @@ MergedWalk::MergedWalk(const RepairSource& source, const RepairRules& rules, Pee
       x_rules(rules),
       x_peer(peer),
       x_next_offset(source.facts.base_offset),
-      x_take_until(source.facts.base_offset) {}
+      x_take_until(source.facts.base_offset),
+      x_cursor(cursor_at(0, kMergeWindowBytes)) {}
 
 BatchCursor MergedWalk::cursor_at(std::uint64_t position, std::size_t window_bytes) const {
     BatchCursor cursor(x_source.file, position, x_source.facts.size, window_bytes);
@@ -47,9 +48,6 @@ BatchCursor MergedWalk::cursor_at(std::uint64_t position, std::size_t window_byt
 }
 
 Result<MergedWalk::Step> MergedWalk::next() {
-    if (!x_cursor) {
-        x_cursor = cursor_at(0, kMergeWindowBytes);
-    }
     Step step;
     while (!step.batch && x_next_offset < x_source.end_offset) {
         step.is_taken = x_next_offset < x_take_until;
@@ -69,9 +67,9 @@ Result<MergedWalk::Step> MergedWalk::next() {
 
 // Returns nothing at damage and at the end of the file.
 Result<std::optional<WholeBatch>> MergedWalk::next_own() {
-    const auto header = TRY(x_cursor->next_intact());
-    if (!header && x_cursor->fault()) {
-        TRY(skip_damage(BatchFault(*x_cursor->fault())));
+    const auto header = TRY(x_cursor.next_intact());
+    if (!header && x_cursor.fault()) {
+        TRY(skip_damage(BatchFault(*x_cursor.fault())));
         return std::nullopt;
     }
     if (!header || header->next_offset() > x_source.end_offset) {
@@ -82,17 +80,17 @@ Result<std::optional<WholeBatch>> MergedWalk::next_own() {
         return std::nullopt;
     }
     if (const std::string_view doubt = TRY(find_doubt(*header)); !doubt.empty()) {
-        TRY(skip_damage({x_cursor->batch_position(), x_next_offset, std::string(doubt)}));
+        TRY(skip_damage({x_cursor.batch_position(), x_next_offset, std::string(doubt)}));
         return std::nullopt;
     }
     x_is_resuming = false;
-    return WholeBatch{*header, TRY(x_cursor->batch())};
+    return WholeBatch{*header, TRY(x_cursor.batch())};
 }
 
 // A right checksum says nothing about the offset and the epoch of a batch, and the value of a
 // record may hold a whole batch. Returns an empty text if there is no reason for doubt.
 Result<std::string_view> MergedWalk::find_doubt(const BatchHeader& header) {
-    if (x_source.damage_position == x_cursor->batch_position() &&
+    if (x_source.damage_position == x_cursor.batch_position() &&
         contradicts_epochs(x_rules.epochs, header)) {
         return kWrongEpoch;
     }
@@ -112,9 +110,9 @@ Result<std::string_view> MergedWalk::find_doubt(const BatchHeader& header) {
         return "";
     }
     // Behind a gap, only the batch or the segment that follows can confirm the offset.
-    const auto after = TRY(x_cursor->peek(x_cursor->position()));
+    const auto after = TRY(x_cursor.peek(x_cursor.position()));
     const bool is_confirmed =
-        after ? after->base_offset >= header.next_offset() : x_cursor->at_end();
+        after ? after->base_offset >= header.next_offset() : x_cursor.at_end();
     return is_confirmed ? "" : kWrongOffset;
 }
 
@@ -169,7 +167,7 @@ Result<std::optional<WholeBatch>> MergedWalk::next_taken() {
         return misfit(header, wanted, x_take_until);
     }
     // The batch that seemed to end the stretch lies within this one, so it is a part of the damage.
-    TRY(skip_damage({x_cursor->position(), x_next_offset, std::string(kWrongOffset)}));
+    TRY(skip_damage({x_cursor.position(), x_next_offset, std::string(kWrongOffset)}));
     return std::nullopt;
 }
 

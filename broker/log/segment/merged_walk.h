@@ -64,12 +64,12 @@ class MergedWalk {
     const RepairSource& x_source;
     const RepairRules& x_rules;
     PeerBatches& x_peer;
-    std::optional<BatchCursor> x_cursor;
     bool x_is_own_over = false;
     bool x_is_resuming = false;  // the cursor stands directly behind a damaged stretch
     bool x_has_lost_offsets = false;
     std::int64_t x_next_offset;
     std::int64_t x_take_until;
+    BatchCursor x_cursor;
     std::optional<BatchFault> x_first_fault;
     std::vector<EpochStart> x_found_epochs;
 };

@@ -113,7 +113,7 @@ Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_
     return {};
 }
 
-Result<BatchCursor> Segment::cursor(std::uint64_t position, std::size_t window_bytes) {
+BatchCursor Segment::cursor(std::uint64_t position, std::size_t window_bytes) {
     BatchCursor walk(x_log, position, x_size, window_bytes);
     walk.report_to([this](const BatchFault& fault) { return note_damage(fault); });
     return walk;
@@ -141,7 +141,7 @@ Error Segment::note_damage(const BatchFault& fault) {
 
 // An entry bears an offset of the batch at its position, or of a batch that was appended with it.
 Result<bool> Segment::is_batch_of(const OffsetPosition& entry) {
-    BatchCursor walk = TRY(cursor(entry.position, kBatchHeaderBytes));
+    BatchCursor walk = cursor(entry.position, kBatchHeaderBytes);
     const auto header = TRY(walk.next_intact());
     if (!header || header->base_offset < x_base_offset || header->base_offset > entry.offset) {
         return false;
@@ -150,7 +150,7 @@ Result<bool> Segment::is_batch_of(const OffsetPosition& entry) {
         return true;
     }
     // The header of the old formats is so short that other bytes can pass for one.
-    BatchCursor whole = TRY(cursor(entry.position, kBatchHeaderBytes));
+    BatchCursor whole = cursor(entry.position, kBatchHeaderBytes);
     whole.verify_checksums();
     return TRY(whole.next_intact()).has_value();
 }
@@ -173,7 +173,7 @@ Result<OffsetPosition> Segment::usable_entry(Result<OffsetPosition> entry) {
 
 Result<BatchSearch> Segment::search_from(const OffsetPosition& start, std::int64_t offset,
                                          std::int64_t end_offset) {
-    BatchCursor walk = TRY(cursor(start.position, kSearchWindowBytes));
+    BatchCursor walk = cursor(start.position, kSearchWindowBytes);
     if (start.position == 0) {  // elsewhere the index entry vouches for the first offset
         walk.expect_offsets(x_base_offset, end_offset);
     }
@@ -234,7 +234,7 @@ Result<BatchSearch> Segment::search_position(std::uint64_t from, std::uint64_t l
     const OffsetPosition start = TRY(usable_entry(x_offset_index.floor_position(limit)));
     const std::uint64_t position =
         start.position > from && start.position <= limit ? start.position : from;
-    BatchCursor walk = TRY(cursor(position, kSearchWindowBytes));
+    BatchCursor walk = cursor(position, kSearchWindowBytes);
     while (const auto header = TRY(walk.next_intact())) {
         if (walk.position() > limit) {
             return BatchSearch{.place = BatchPlace{*header, walk.batch_position()}};
@@ -254,7 +254,7 @@ Result<std::uint64_t> Segment::position_before_timestamp(std::int64_t timestamp)
 
 Result<std::int64_t> Segment::first_timestamp() {
     if (!x_first_timestamp) {
-        BatchCursor walk = TRY(cursor(0, kBatchHeaderBytes));
+        BatchCursor walk = cursor(0, kBatchHeaderBytes);
         if (const auto header = TRY(walk.next_intact())) {
             x_first_timestamp = header->max_timestamp;
         } else if (walk.fault()) {

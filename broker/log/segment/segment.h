@@ -131,7 +131,7 @@ class Segment {
     Result<BatchSearch> search_position(std::uint64_t from, std::uint64_t limit);
     // Walks the batches from a position on. A fault that next()
     // meets goes to note_damage, so the cursor must not outlive the segment.
-    Result<BatchCursor> cursor(std::uint64_t position, std::size_t window_bytes = 64 << 10);
+    BatchCursor cursor(std::uint64_t position, std::size_t window_bytes = 64 << 10);
     // Where a search for a timestamp at or above may begin.
     Result<std::uint64_t> position_before_timestamp(std::int64_t timestamp);
 

@@ -32,7 +32,7 @@ Result<TimestampOffset> largest_from(Segment& segment, std::uint64_t position,
 Result<bool> fits_end(Segment& segment, const std::optional<OffsetPosition>& last,
                       const TimestampOffset& largest) {
     constexpr std::size_t kWindowBytes = 8 << 10;
-    BatchCursor walk = TRY(segment.cursor(last ? last->position : 0, kWindowBytes));
+    BatchCursor walk = segment.cursor(last ? last->position : 0, kWindowBytes);
     auto header = TRY(walk.next_intact());
     if (walk.fault() && walk.fault()->is_unreadable && (last || largest.timestamp >= 0)) {
         return true;  // the indexes know more than a rebuild could find
@@ -51,6 +51,9 @@ Result<bool> fits_end(Segment& segment, const std::optional<OffsetPosition>& las
 }  // namespace
 
 Status Segment::index_batch(const BatchPlace& place, std::int32_t index_interval_bytes) {
+    if (place.header.max_timestamp > x_largest.timestamp) {
+        x_largest = TimestampOffset{place.header.max_timestamp, place.header.last_offset()};
+    }
     // As in Kafka, an entry names the batch that comes after the interval has passed; none is made for the first batch.
     if (std::cmp_greater(x_bytes_since_index, index_interval_bytes)) {
         // A search for any offset of a batch behind damage must find its entry.
@@ -59,13 +62,7 @@ Status Segment::index_batch(const BatchPlace& place, std::int32_t index_interval
                                         : place.header.last_offset();
         TRY(x_offset_index.append({offset, static_cast<std::uint32_t>(place.position)}));
         x_bytes_since_index = 0;
-        if (place.header.max_timestamp > x_largest.timestamp) {
-            x_largest = TimestampOffset{place.header.max_timestamp, place.header.last_offset()};
-        }
         TRY(x_time_index.append(x_largest));
-    }
-    if (place.header.max_timestamp > x_largest.timestamp) {
-        x_largest = TimestampOffset{place.header.max_timestamp, place.header.last_offset()};
     }
     if (place.position == 0) {
         x_first_timestamp = place.header.max_timestamp;

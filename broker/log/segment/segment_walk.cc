@@ -60,31 +60,28 @@ Result<std::optional<std::uint64_t>> find_intact_batch(const std::shared_ptr<run
     return std::nullopt;
 }
 
-Status SegmentWalk::start_at(std::uint64_t position, std::int64_t first_offset) {
-    x_cursor = TRY(x_segment.cursor(position));
-    x_cursor->expect_offsets(first_offset, offset_limit_of(x_segment.base_offset()));
-    return {};
+BatchCursor SegmentWalk::cursor_at(std::uint64_t position, std::int64_t first_offset) {
+    BatchCursor walk = x_segment.cursor(position);
+    walk.expect_offsets(first_offset, offset_limit_of(x_segment.base_offset()));
+    return walk;
 }
 
 Result<std::optional<BatchHeader>> SegmentWalk::next() {
-    if (!x_cursor) {
-        TRY(start_at(x_start, x_segment.base_offset()));
-    }
     x_follows_damage = false;
     for (;;) {
-        const auto header = TRY(x_cursor->next_intact());
-        if (header || !x_cursor->fault()) {
+        const auto header = TRY(x_cursor.next_intact());
+        if (header || !x_cursor.fault()) {
             return header;
         }
-        const BatchFault fault = *x_cursor->fault();
+        const BatchFault fault = *x_cursor.fault();
         (void)x_segment.note_damage(fault);
         const auto found =
             TRY(find_intact_batch(x_segment.log_file(), fault.position + 1, x_segment.size(),
                                   fault.offset, offset_limit_of(x_segment.base_offset())));
-        TRY(start_at(found.value_or(x_segment.size()), fault.offset));
+        x_cursor = cursor_at(found.value_or(x_segment.size()), fault.offset);
         x_follows_damage = true;
         if (x_on_damage) {
-            const auto resumed = TRY(x_cursor->peek(x_cursor->position()));
+            const auto resumed = TRY(x_cursor.peek(x_cursor.position()));
             x_on_damage(fault.offset,
                         resumed ? resumed->base_offset : offset_limit_of(x_segment.base_offset()));
         }

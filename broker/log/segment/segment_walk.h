@@ -24,7 +24,7 @@ class SegmentWalk {
  public:
     // A batch starts at the position. The segment outlives the walk.
     explicit SegmentWalk(Segment& segment, std::uint64_t position = 0)
-        : x_segment(segment), x_start(position) {}
+        : x_segment(segment), x_cursor(cursor_at(position, segment.base_offset())) {}
 
     // Told of each damaged stretch that the walk passes, with the offsets that it may have held.
     using OnDamage = std::function<void(std::int64_t first_offset, std::int64_t end_offset)>;
@@ -36,14 +36,13 @@ class SegmentWalk {
     // Whether damage lies directly before the batch that next returned last.
     bool follows_damage() const { return x_follows_damage; }
     // Stands at the batch that next returned last.
-    BatchCursor& cursor() { return *x_cursor; }
+    BatchCursor& cursor() { return x_cursor; }
 
  private:
-    Status start_at(std::uint64_t position, std::int64_t first_offset);
+    BatchCursor cursor_at(std::uint64_t position, std::int64_t first_offset);
 
     Segment& x_segment;
-    std::uint64_t x_start;
-    std::optional<BatchCursor> x_cursor;
+    BatchCursor x_cursor;
     bool x_follows_damage = false;
     OnDamage x_on_damage;
 };

@@ -40,9 +40,7 @@ kafka::BatchOptions options_of(const BatchHeader& header) {
 }
 
 std::int64_t add_clamped(std::int64_t time, std::int64_t more) {
-    return more > std::numeric_limits<std::int64_t>::max() - time
-               ? std::numeric_limits<std::int64_t>::max()
-               : time + more;
+    return time + std::min(more, INT64_MAX - time);
 }
 
 Bytes build_empty(const BatchHeader& header, kafka::BatchOptions options) {
@@ -211,9 +209,7 @@ Bytes empty_aborted_batches(BytesView batches, std::vector<AbortedTransaction> a
     auto next = aborted.begin();
     std::set<std::int64_t> aborting;  // producer ids
     Bytes result;
-    for (auto header = parse_batch_header(batches);
-         header && header->size <= batches.size() && batch_checksum_ok(batches.first(header->size));
-         header = parse_batch_header(batches)) {
+    while (const auto header = parse_intact_batch(batches)) {
         BytesView batch = batches.first(header->size);
         batches = batches.subspan(header->size);
         for (; next != aborted.end() && next->first_offset <= header->last_offset(); ++next) {

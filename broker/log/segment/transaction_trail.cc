@@ -54,16 +54,11 @@ TransactionTrail::Marker TransactionTrail::passes_marker(
     if (marker->commit) {
         return {.is_spent = x_open_committed.erase(batch.producer_id) == 0, .aborted = {}};
     }
-    const auto found = x_open_aborted.find(batch.producer_id);
-    if (found == x_open_aborted.end()) {
+    const auto ended = x_open_aborted.extract(batch.producer_id);
+    if (!ended || !ended.mapped().has_records) {
         return {.is_spent = true, .aborted = {}};
     }
-    const Aborted ended = found->second;
-    x_open_aborted.erase(found);
-    if (!ended.has_records) {
-        return {.is_spent = true, .aborted = {}};
-    }
-    return {.is_spent = false, .aborted = ended.entry};
+    return {.is_spent = false, .aborted = ended.mapped().entry};
 }
 
 }  // namespace millrace::broker::log
