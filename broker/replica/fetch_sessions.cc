@@ -61,14 +61,6 @@ bool are_possible(const std::vector<FetchRequest::Topic>& topics) {
     });
 }
 
-std::size_t count_partitions(const std::vector<FetchRequest::Topic>& topics) {
-    std::size_t count = 0;
-    for (const FetchRequest::Topic& topic : topics) {
-        count += topic.partitions.size();
-    }
-    return count;
-}
-
 using Key = std::tuple<const kafka::Uuid&, std::string_view, std::int32_t>;
 using KnownList = std::list<Known>;
 
@@ -293,12 +285,12 @@ void FetchSessions::answer(const Use& use, const FetchRequest& request, FetchRes
 // 0: there is no room for a session.
 std::int32_t FetchSessions::begin(const Use& use, const FetchRequest& request,
                                   const FetchResponse& response, Instant now) {
-    const std::size_t partitions = count_partitions(request.topics);
+    auto session = std::make_shared<Session>();
+    const std::size_t partitions = session->count_new(request.topics);
     if (!are_possible(request.topics) || !take_room(use.is_follower, partitions, now) ||
         !take_slot(use.is_follower, partitions, now)) {
         return 0;
     }
-    auto session = std::make_shared<Session>();
     session->is_follower = use.is_follower;
     session->names_ids = use.names_ids;
     session->begun = session->used = now;

@@ -47,7 +47,7 @@ void HandOver::check() {
         at = x_pending.erase(at);
     }
     if (!x_pending.empty()) {
-        x_timer = x_loop.run_after(kHandOverCheckInterval, [this] { check(); });
+        x_loop.run_after(kHandOverCheckInterval, x_life.guard([this] { check(); }));
     }
     if (must_report) {
         x_notify_controller();

@@ -11,6 +11,7 @@
 #include <map>
 
 #include "broker/replica/replica_set.h"
+#include "lib/runtime/life.h"
 
 namespace millrace::broker::replica {
 
@@ -19,9 +20,6 @@ class HandOver {
     // All references outlive it.
     HandOver(runtime::Loop& loop, ReplicaSet& replicas, std::function<void()> notify_controller)
         : x_loop(loop), x_replicas(replicas), x_notify_controller(std::move(notify_controller)) {}
-    ~HandOver() { x_loop.cancel(x_timer); }
-    HandOver(const HandOver&) = delete;
-    HandOver& operator=(const HandOver&) = delete;
 
     // Does nothing unless this broker leads the partition. If no other broker leads it after five
     // seconds, this one takes appends again.
@@ -39,7 +37,7 @@ class HandOver {
     ReplicaSet& x_replicas;
     std::function<void()> x_notify_controller;
     std::map<kafka::TopicPartition, Pending> x_pending;
-    runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::replica

@@ -39,10 +39,6 @@ Proposals take_some(Proposals& waiting, Random& random) {
 IsrChanges::IsrChanges(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options)
     : x_runtime(runtime), x_replicas(replicas), x_options(std::move(options)) {}
 
-IsrChanges::~IsrChanges() {
-    x_runtime.loop.cancel(x_timer);
-}
-
 void IsrChanges::propose(const Partition& partition, const IsrProposal& proposal) {
     if (!proposal.isr.empty()) {
         log_debug("replica", "{}: proposes the ISR {}", partition.id().to_string(),
@@ -57,10 +53,7 @@ void IsrChanges::propose(const Partition& partition, const IsrProposal& proposal
 
 void IsrChanges::send_at(Instant when) {
     x_runtime.loop.cancel(x_timer);
-    x_timer = x_runtime.loop.run_at(when, [this] {
-        x_timer = runtime::TimerId::none;
-        send();
-    });
+    x_timer = x_runtime.loop.run_at(when, x_life.guard([this] { send(); }));
 }
 
 void IsrChanges::send() {

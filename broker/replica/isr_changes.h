@@ -10,6 +10,7 @@
 #include "broker/replica/replica_set.h"
 #include "lib/base/backoff.h"
 #include "lib/kafka/client/client.h"
+#include "lib/runtime/life.h"
 #include "lib/runtime/runtime.h"
 
 namespace millrace::broker::replica {
@@ -25,9 +26,6 @@ class IsrChanges {
     };
     // All references outlive it.
     IsrChanges(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);
-    ~IsrChanges();
-    IsrChanges(const IsrChanges&) = delete;
-    IsrChanges& operator=(const IsrChanges&) = delete;
 
     // Takes the place of an earlier proposal for the partition.
     void propose(const Partition& partition, const IsrProposal& proposal);
@@ -52,6 +50,7 @@ class IsrChanges {
     bool x_busy = false;
     Backoff x_backoff{10ms, 1s};
     runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::replica

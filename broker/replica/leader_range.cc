@@ -1,6 +1,7 @@
 #include "broker/replica/leader_range.h"
 
 #include "lib/kafka/produce_fetch.h"
+#include "lib/runtime/count_down.h"
 
 namespace millrace::broker::replica {
 
@@ -11,16 +12,13 @@ void ask_leader_range(kafka::Client& leader, const RangeQuestion& question,
     constexpr std::int64_t kEarliest = -2;
     constexpr std::int64_t kEarliestLocal = -4;
     constexpr std::int16_t kEarliestLocalFrom = 8;  // only Millrace leaders send a follower there
-    struct Asked {
-        Follower::Range range{-1, -1};
-        std::size_t open = 0;
-    };
     std::vector<std::pair<std::int64_t, std::int64_t Follower::Range::*>> questions{
         {kEarliest, &Follower::Range::start}, {kLatest, &Follower::Range::end}};
     if (question.with_local_start) {
         questions.emplace_back(kEarliestLocal, &Follower::Range::local_start);
     }
-    const auto both = std::make_shared<Asked>(Asked{.open = questions.size()});
+    const auto range = std::make_shared<Follower::Range>(-1, -1);
+    runtime::CountDown answers;
     for (const auto& [which, field] : questions) {
         kafka::ListOffsetsRequest request;
         request.replica_id = question.follower_id;
@@ -32,19 +30,20 @@ void ask_leader_range(kafka::Client& leader, const RangeQuestion& question,
         asked.timestamp = which;
         leader.send<kafka::ListOffsetsRequest>(
             std::move(request), which == kEarliestLocal ? kEarliestLocalFrom : question.version,
-            [both, field, then](const Result<kafka::ListOffsetsResponse>& response) {
+            [range, field,
+             done = answers.add()](const Result<kafka::ListOffsetsResponse>& response) {
                 const bool is_answered = response && !response->topics.empty() &&
                                          !response->topics[0].partitions.empty() &&
                                          response->topics[0].partitions[0].error_code == 0;
                 if (is_answered) {
-                    both->range.*field = response->topics[0].partitions[0].offset;
+                    (*range).*field = response->topics[0].partitions[0].offset;
                 }
-                if (--both->open == 0) {
-                    const bool is_known = both->range.start >= 0 && both->range.end >= 0;
-                    then(is_known ? std::optional(both->range) : std::nullopt);
-                }
+                done();
             });
     }
+    std::move(answers).wait([range, then] {
+        then(range->start >= 0 && range->end >= 0 ? std::optional(*range) : std::nullopt);
+    });
 }
 
 }  // namespace millrace::broker::replica

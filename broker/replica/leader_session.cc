@@ -39,24 +39,13 @@ const std::string* LeaderSession::name_of(const kafka::Uuid& topic_id) const {
     return found == x_topics.end() || topic_id.is_zero() ? nullptr : &found->second.name;
 }
 
-void LeaderSession::name(const kafka::TopicPartition& id, const Wanted& wanted,
-                         FetchRequest& request) const {
+auto& LeaderSession::partitions_in(auto& all, const kafka::TopicPartition& id,
+                                   const Wanted& wanted) const {
     const kafka::Uuid topic_id = x_by_id ? wanted.topic_id : kafka::Uuid{};
-    auto& all = request.topics;
     if (all.empty() || all.back().topic_id != topic_id || all.back().topic != id.topic) {
         all.push_back({.topic = id.topic, .topic_id = topic_id, .partitions = {}});
     }
-    all.back().partitions.push_back(wanted.position);
-}
-
-void LeaderSession::forget(const kafka::TopicPartition& id, const Wanted& known,
-                           FetchRequest& request) const {
-    const kafka::Uuid topic_id = x_by_id ? known.topic_id : kafka::Uuid{};
-    auto& all = request.forgotten_topics_data;
-    if (all.empty() || all.back().topic_id != topic_id || all.back().topic != id.topic) {
-        all.push_back({.topic = id.topic, .topic_id = topic_id, .partitions = {}});
-    }
-    all.back().partitions.push_back(id.partition.value());
+    return all.back().partitions;
 }
 
 void LeaderSession::ask(bool by_id, FetchRequest& request) {
@@ -66,11 +55,13 @@ void LeaderSession::ask(bool by_id, FetchRequest& request) {
     request.session_id = x_id;
     request.session_epoch = x_epoch;
     const auto changed = std::exchange(x_changed, {});
+    const auto name_one = [&](const auto& one) {
+        partitions_in(request.topics, one.first, one.second).push_back(one.second.position);
+    };
     if (x_epoch == 0) {
         // An answer has room for the first ones only when much waits. In a session the leader sees to it that each has its turn.
         const std::size_t skipped = x_wanted.empty() ? 0 : x_turn++ % x_wanted.size();
         const auto first = std::next(x_wanted.begin(), static_cast<std::ptrdiff_t>(skipped));
-        const auto name_one = [&](const auto& one) { name(one.first, one.second, request); };
         std::for_each(first, x_wanted.end(), name_one);
         std::for_each(x_wanted.begin(), first, name_one);
         return;
@@ -79,10 +70,11 @@ void LeaderSession::ask(bool by_id, FetchRequest& request) {
         const auto wanted = x_wanted.find(id);
         const bool is_wanted = wanted != x_wanted.end();
         if (known && (!is_wanted || (by_id && known->topic_id != wanted->second.topic_id))) {
-            forget(id, *known, request);
+            partitions_in(request.forgotten_topics_data, id, *known)
+                .push_back(id.partition.value());
         }
         if (is_wanted && known != wanted->second) {
-            name(id, wanted->second, request);
+            name_one(*wanted);
         }
     }
 }

@@ -45,10 +45,8 @@ class LeaderSession {
         std::size_t partitions = 0;
     };
 
-    void name(const kafka::TopicPartition& id, const Wanted& wanted,
-              kafka::FetchRequest& request) const;
-    void forget(const kafka::TopicPartition& id, const Wanted& known,
-                kafka::FetchRequest& request) const;
+    // The partitions of the last topic in a list of a request. The topic is added if it is another.
+    auto& partitions_in(auto& all, const kafka::TopicPartition& id, const Wanted& wanted) const;
 
     std::int32_t x_id = 0;
     std::int32_t x_epoch = 0;  // of the next request; 0 asks for a new session, and ends x_id

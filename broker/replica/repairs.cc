@@ -58,12 +58,6 @@ bool may_be_in_bucket(const Partition& partition, const log::SegmentDamage& dama
     return remote && (!figures || damage.offset < figures->end);
 }
 
-bool begins_with_intact_batch(BytesView batches) {
-    const auto header = log::parse_batch_header(batches);
-    return header && header->size <= batches.size() &&
-           log::batch_checksum_ok(batches.first(header->size));
-}
-
 }  // namespace
 
 Repairs::Repairs(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options)
@@ -226,7 +220,7 @@ void Repairs::probed(const Result<Bytes>& batches) {
         end(fail(batches.error()));
         return;
     }
-    if (partition == nullptr || !begins_with_intact_batch(*batches)) {
+    if (partition == nullptr || !log::parse_intact_batch(*batches)) {
         end(fail(Errc::conflict, fmt::format("it has no intact, committed batch at offset {}",
                                              x_attempt->damage.offset)));
         return;

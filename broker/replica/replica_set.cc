@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "lib/base/collections.h"
 #include "lib/runtime/count_down.h"
 
 namespace millrace::broker::replica {
@@ -48,17 +49,11 @@ void ReplicaSet::remove(const kafka::TopicPartition& id) {
 }
 
 Partition* ReplicaSet::find(std::string_view topic, std::int32_t partition) {
-    const auto found = x_by_name.find({topic, partition});
-    return found == x_by_name.end() ? nullptr : found->second;
+    return value_or(x_by_name, {topic, partition}, nullptr);
 }
 
 std::vector<Partition*> ReplicaSet::all() {
-    std::vector<Partition*> partitions;
-    partitions.reserve(x_partitions.size());
-    for (const auto& [id, held] : x_partitions) {
-        partitions.push_back(held.get());
-    }
-    return partitions;
+    return to_vector<Partition*>(x_partitions, [](const auto& held) { return held.second.get(); });
 }
 
 std::vector<Partition*> ReplicaSet::of_topic(const std::string& topic) {

@@ -33,10 +33,6 @@ Replication::Replication(const runtime::Runtime& runtime, ReplicaSet& replicas, 
     check_followers();
 }
 
-Replication::~Replication() {
-    x_runtime.loop.cancel(x_timer);
-}
-
 void Replication::leader_changed(const Partition& partition) {
     if (!partition.follows() || x_stopped) {
         return;
@@ -105,7 +101,7 @@ void Replication::check_followers() {
         x_next_report = x_runtime.loop.now() + kHangReportPause;
         x_options.notify_controller();
     }
-    x_timer = x_runtime.loop.run_after(kFollowerCheckInterval, [this] { check_followers(); });
+    x_runtime.loop.run_after(kFollowerCheckInterval, x_life.guard([this] { check_followers(); }));
 }
 
 }  // namespace millrace::broker::replica

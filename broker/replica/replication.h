@@ -10,6 +10,7 @@
 #include "broker/replica/isr_changes.h"
 #include "broker/replica/repairs.h"
 #include "broker/replica/throttle.h"
+#include "lib/runtime/life.h"
 
 namespace millrace::broker::replica {
 
@@ -32,9 +33,6 @@ class Replication {
     };
     // All references outlive it.
     Replication(const runtime::Runtime& runtime, ReplicaSet& replicas, Options options);
-    ~Replication();
-    Replication(const Replication&) = delete;
-    Replication& operator=(const Replication&) = delete;
 
     // The controller has named a leader: it is fetched from, unless it is this broker.
     void leader_changed(const Partition& partition);
@@ -73,7 +71,7 @@ class Replication {
     std::optional<Repairs> x_repairs;
     Instant x_next_report{};  // of a disk that still hangs
     bool x_stopped = false;
-    runtime::TimerId x_timer = runtime::TimerId::none;
+    runtime::Life x_life;
 };
 
 }  // namespace millrace::broker::replica
