@@ -11,6 +11,7 @@ struct Policy {
     double threshold = 0.2;                   // the share above the mean that starts a run
     double floor_bytes = kTrafficSlackBytes;  // a second; less above the mean starts no run
     std::optional<std::int64_t> bytes_per_day{};
+    std::vector<std::string> excluded_topics{};
     double busy_high = 0.7;          // brokers are added above this share of a loop
     double busy_low = 0.5;           // and removed if the others stay below this one
     Duration shrink_after = 86400s;  // for so long

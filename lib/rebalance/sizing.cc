@@ -61,9 +61,7 @@ struct Sizing {
         if (!memory.answer.replicas) {
             return {{"Observing", peaks(figures) + "; waiting to see whether that lasts"}, size};
         }
-        const std::int64_t wanted =
-            std::clamp(*memory.answer.replicas, std::min(size, pool.min), std::max(size, pool.max));
-        return {memory.answer.verdict, wanted};
+        return memory.answer;
     }
 
     SizeDecision sufficient() const { return {{"Sufficient", "the brokers fit the load"}, size}; }
@@ -142,7 +140,7 @@ struct Sizing {
                 ids.push_back(id);
             }
         }
-        const Result<Plan> best = plan(larger, Mode::full, {});
+        const Result<Plan> best = plan(larger, Mode::full, {}, {policy.excluded_topics});
         const BrokerFigures after = best ? best->brokers_after : figures_of(larger);
         return {overload(after, ids), "with the best plan, " + peaks(after)};
     }
@@ -205,8 +203,8 @@ std::vector<SizeDecision> decide_sizes(const Snapshot& snapshot, const std::vect
     }
     // A measurement looks back for one window. A longer gap may hide the peak.
     if (now < memory.seen || now - memory.seen > snapshot.window + policy.patience ||
-        memory.brokers != key_vector(snapshot.brokers)) {
-        memory = {.brokers = key_vector(snapshot.brokers)};
+        memory.judged != pools) {
+        memory = {.judged = pools};
     }
     memory.seen = now;
     const BrokerFigures figures = figures_of(snapshot);

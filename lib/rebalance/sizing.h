@@ -12,6 +12,8 @@ struct Pool {
     std::int64_t max = INT32_MAX;
     bool is_automatic = false;      // the caller follows the decision
     std::int64_t volume_limit = 0;  // the bytes to which each volume can grow; 0 if it cannot
+
+    bool operator==(const Pool&) const = default;
 };
 
 struct SizeDecision {
@@ -31,8 +33,8 @@ struct PoolMemory {
 };
 
 struct SizeMemory {
-    Instant seen{};  // the last complete measurement
-    BrokerIds brokers{};
+    Instant seen{};              // the last complete measurement
+    std::vector<Pool> judged{};  // other brokers or limits begin all waits anew
     std::map<std::string, PoolMemory> pools{};
 };
 

@@ -15,6 +15,8 @@ constexpr double kNotable = 0.05;  // smaller shares of a load are noise
 struct Skew {
     double sum = 0;     // of the shares by which brokers are above the planner's aim
     std::string worst;  // empty if no broker is above the threshold
+    std::set<std::string_view> above_aim;  // names of figures
+    std::set<std::string_view> above_threshold;
 };
 
 Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
@@ -29,7 +31,13 @@ Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
         for (const auto& [id, figures] : brokers) {
             const double above = static_cast<double>(std::invoke(figure, figures)) - mean;
             const double share = above / std::max({mean, floor / policy.threshold, kFillFloor});
-            skew.sum += std::max(0.0, share - kTrafficTolerance);
+            if (share > kTrafficTolerance) {
+                skew.sum += share - kTrafficTolerance;
+                skew.above_aim.insert(name);
+            }
+            if (share > policy.threshold) {
+                skew.above_threshold.insert(name);
+            }
             if (share > highest) {
                 highest = share;
                 skew.worst = fmt::format("broker {} is {:.0f} % above the mean in {}", id,
@@ -60,9 +68,14 @@ bool is_changing(const Snapshot& snapshot, const Policy& policy) {
     });
 }
 
-// A full disk needs no measured load and no budget, but its run copies only what a hard goal demands.
-std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const BrokerFigures& brokers,
-                                       bool may_plan) {
+// Leaders may change, and only a hard goal copies anything.
+Restrictions all_resting(const Snapshot& snapshot, const Policy& policy) {
+    return {.excluded_topics = policy.excluded_topics, .resting = key_set(snapshot.partitions)};
+}
+
+// A full disk needs no measured load and no budget.
+std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& policy,
+                                       const BrokerFigures& brokers, bool may_plan) {
     const auto is_full = [&snapshot](const auto& one) {
         const Broker* broker = find_value(snapshot.brokers, one.first);
         return one.second.fill > kFillMark && broker != nullptr &&
@@ -76,7 +89,7 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const BrokerFig
         {"DiskFull", fmt::format("the disks of broker {} are {:.0f} % full", full->first,
                                  100 * full->second.fill.value_or(0))}};
     if (may_plan) {
-        Restrictions allowed{.resting = key_set(snapshot.partitions)};
+        Restrictions allowed = all_resting(snapshot, policy);
         if (const auto found = plan(snapshot, Mode::full, {}, allowed); found && found->bytes > 0) {
             decision.run = std::move(allowed);
         }
@@ -87,8 +100,8 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const BrokerFig
 Restrictions restrictions_at(const Snapshot& snapshot, const Policy& policy, Instant now,
                              const BalanceMemory& memory) {
     const Duration known = now - memory.known_since.value_or(now);
-    Restrictions allowed{.resting = known < policy.hour() ? key_set(snapshot.partitions)
-                                                          : key_set(memory.moved)};
+    Restrictions allowed{policy.excluded_topics};
+    allowed.resting = known < policy.hour() ? key_set(snapshot.partitions) : key_set(memory.moved);
     if (policy.bytes_per_day) {
         std::int64_t left = *policy.bytes_per_day;
         if (known < policy.day()) {
@@ -110,12 +123,22 @@ BalanceDecision weigh_run(const Snapshot& snapshot, const Policy& policy, const 
                    skew.sum - std::min(kNotable, skew.sum / 2) &&
                !found->moves.empty();
     };
-    Result<Plan> found = plan(snapshot, Mode::full, {}, allowed);
+    // Nothing is copied if leaders bring every figure that is above the threshold down to the aim.
+    Restrictions leaders = all_resting(snapshot, policy);
+    leaders.bytes_max = 0;
+    Result<Plan> found = plan(snapshot, Mode::full, {}, leaders);
+    const auto remains = [left = found ? skew_of(found->brokers_after, policy) : skew](auto name) {
+        return left.above_aim.contains(name);
+    };
+    if (helps(found) && std::ranges::none_of(skew.above_threshold, remains)) {
+        return {{"Uneven", skew.worst}, std::move(leaders)};
+    }
+    found = plan(snapshot, Mode::full, {}, allowed);
     if (helps(found)) {
         return {{"Uneven", skew.worst}, std::move(allowed)};
     }
     if (allowed.bytes_max || !allowed.resting.empty()) {
-        found = plan(snapshot, Mode::full, {});
+        found = plan(snapshot, Mode::full, {}, {policy.excluded_topics});
     }
     if (helps(found)) {
         return {allowed.resting.empty() || found->bytes > allowed.bytes_max.value_or(INT64_MAX)
@@ -176,7 +199,7 @@ BalanceDecision decide_balance(const Snapshot& snapshot, const Policy& policy,
     memory.changing.note(doubt.empty() && is_changing(snapshot, policy), now);
 
     const bool may_relieve = obstacles.to_all.empty() && now >= memory.next_relief;
-    const std::optional<BalanceDecision> relief = relieve(snapshot, brokers, may_relieve);
+    const std::optional<BalanceDecision> relief = relieve(snapshot, policy, brokers, may_relieve);
     if (relief && may_relieve) {
         memory.next_relief = now + policy.patience;
     }
