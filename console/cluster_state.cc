@@ -228,6 +228,7 @@ void ClusterState::take(const kafka::MetadataResponse& response) {
     for (auto& [id, broker] : brokers) {
         if (!broker.is_live) {
             broker.forget_directories("The broker is down.");
+            broker.load = {};
         }
     }
     std::map<std::string, Topic> before = std::exchange(topics, {});

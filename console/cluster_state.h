@@ -16,6 +16,7 @@
 #include "lib/kafka/admin/cluster.h"
 #include "lib/kafka/admin/groups.h"
 #include "lib/kafka/ids.h"
+#include "lib/kafka/log_dirs.h"
 
 namespace millrace::console {
 
@@ -121,6 +122,7 @@ struct Broker {
     std::int64_t replicas = 0;
     std::int64_t out_of_sync = 0;
     std::vector<LogDirectory> directories;
+    kafka::BrokerLoad load;
     // Why the last request for each kind of data has failed.
     Trouble offsets_trouble;
     Trouble sizes_trouble;

@@ -12,6 +12,7 @@
 #include "console/ensemble.h"
 #include "console/group_views.h"
 #include "console/link_views.h"
+#include "console/load_views.h"
 #include "console/records/record_reader.h"
 #include "console/sampler.h"
 #include "console/schemas/subjects.h"
@@ -34,6 +35,8 @@ constexpr auto kViews =
     std::to_array<std::pair<std::string_view, void (*)(Call&, const ClusterState&)>>({
         {"brokers", show_brokers},
         {"broker", show_broker},
+        {"load", show_load},
+        {"hot-partitions", show_hot_partitions},
         {"partitions", show_partitions},
         {"topics", show_topics},
         {"topic", show_topic},

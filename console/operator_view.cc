@@ -68,6 +68,8 @@ json rebalance_json(const json& one) {
     const json& progress = value_at(one, {"status", "progress"});
     return object({{"name", view_at(one, {"metadata", "name"})},
                    {"mode", view_at(one, {"spec", "mode"})},
+                   {"reason", view_at(one, {"spec", "reason"})},
+                   {"load", view_at(proposal, {"load"})},
                    {"phase", view_at(one, {"status", "phase"})},
                    {"moves", view_at(progress, {"moves"})},
                    {"bytes", count_if_reported(number_at(proposal, {"revision"}) > 0 ||
@@ -230,11 +232,14 @@ void OperatorView::show_rebalance(const CallPtr& call) {
                 return call->fail(trouble && trouble.kind != Trouble::not_found ? trouble
                                                                                 : missing);
             }
+            const json& proposal = value_at(rebalance, {"status", "proposal"});
             std::vector<Row> rows;
-            for (const json& move : value_at(rebalance, {"status", "proposal", "moves"})) {
+            for (const json& move : value_at(proposal, {"moves"})) {
                 rows.push_back({view_at(move, {"topic"}), &move});
             }
-            call->answer({{"moves", call->page(std::move(rows), [](const Row& row) {
+            call->answer({{"before", value_at(proposal, {"brokersBefore"})},
+                          {"after", value_at(proposal, {"brokersAfter"})},
+                          {"moves", call->page(std::move(rows), [](const Row& row) {
                                const auto& move = row.as<json>();
                                return object({{"topic", row.name},
                                               {"partition", number_at(move, {"partition"})},

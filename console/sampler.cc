@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "console/group_probe.h"
+#include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/client/metadata_request.h"
 #include "lib/runtime/count_down.h"
 
@@ -240,6 +241,15 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
                    }
                    counted();
                });
+    if (!x_patience) {  // only the pages show the load
+        x_link.ask(admin::make_call<kafka::BrokerLoad>(
+                       kafka::BrokerId(broker), kafka::DescribeLogDirsRequest{.with_load = true},
+                       &kafka::DescribeLogDirsResponse::load),
+                   [this, broker, counted = open.add()](const auto* load, const Trouble&) {
+                       x_state.brokers[broker].load = load != nullptr ? *load : kafka::BrokerLoad();
+                       counted();
+                   });
+    }
     probe_groups(x_loop, x_link, x_state, broker, open.add());
     std::move(open).wait([this, broker, done] {
         x_probing_since.erase(broker);

@@ -27,6 +27,11 @@ export function size(bytes) {
   return `${Number(scaled.toFixed(power && scaled < 100 ? 1 : 0))} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
 }
 
+/** @param {Count} value */
+export function percent(value) {
+  return value === null ? UNKNOWN : `${count(value)}%`;
+}
+
 /** The local date and time, as in 2025-03-01 14:05:09.250. @param {Count} millis */
 export function moment(millis) {
   if (millis === null) return UNKNOWN;

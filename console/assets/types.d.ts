@@ -314,8 +314,14 @@ interface OperatorNode {
   conditions: Condition[];
 }
 
+type Traffic = Record<"in" | "out" | "requests", Count>;
+type PlannedFigure = "leaders" | "replicas" | "bytesIn" | "bytesOut" | "busyPercent" | "fillPercent";
+type PlannedBroker = { id: number } & Partial<Record<PlannedFigure, number>>;
+
 interface Rebalance {
   name: string;
+  reason: string;
+  load: string;
   mode: string;
   phase: string;
   moves: string;
@@ -377,6 +383,8 @@ interface Routes {
     broker: Broker;
     log_dirs: { path: string; state: string; error: string | null; bytes: Count; total_bytes: Count; usable_bytes: Count }[];
   };
+  load: { brokers: (Traffic & { id: number; busy: Count; fill: Count })[] };
+  "hot-partitions": { partitions: Page<Traffic & { topic: string; partition: number; leader: Count }>; partial: boolean };
   partitions: { brokers: Broker[]; partitions: Page<Partition> };
   topics: { topics: Page<Topic & TopicLag> };
   topic: {
@@ -466,5 +474,7 @@ interface Routes {
     rebalances: Rebalance[];
     knows_rebalances: boolean;
   };
-  rebalance: { moves: Page<{ topic: string; partition: number; from: number[]; to: number[] }> };
+  rebalance: Record<"before" | "after", PlannedBroker[] | null> & {
+    moves: Page<{ topic: string; partition: number; from: number[]; to: number[] }>;
+  };
 }

@@ -1,11 +1,11 @@
-// The brokers with the map of all replicas, and one broker with its replicas, log directories and settings.
-import { address } from "../address.js";
-import { count, size, UNKNOWN } from "../format.js";
+// The brokers with their load and the map of all replicas, and one broker with its replicas, log directories and settings.
+import { address, parameter } from "../address.js";
+import { compact, count, percent, size, UNKNOWN } from "../format.js";
 import { List, table } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
 import { replicaMap } from "../replica_map.js";
-import { badge, code, figures, heading, link, section, sum, tabs } from "../widgets.js";
+import { badge, code, figures, heading, link, muted, notice, section, sum, tabs, toggle } from "../widgets.js";
 import { changeSettingView, settingsView } from "./settings.js";
 
 /** @type {Record<string, [Tone, string]>} */
@@ -32,6 +32,49 @@ function endpoint({ host, port }) {
   return host ? code(`${host}:${port}`) : UNKNOWN;
 }
 
+/** @param {number} value a share @param {number} low the share from which it warns @param {string} label */
+function meter(value, low, label) {
+  return h("meter", { class: "optional", value, low, high: 0.9, optimum: 0, "aria-label": label });
+}
+
+/** @param {Count} value in percent @param {number} low @param {string} label */
+function share(value, low, label) {
+  return value === null ? UNKNOWN : [percent(value), " ", meter(value / 100, low, label)];
+}
+
+/** @type {import("../list.js").Column<Traffic>[]} */
+const TRAFFIC = [
+  { title: "Written/s", class: "number", cell: (one) => size(one.in) },
+  { title: "Read/s", class: "number", cell: (one) => size(one.out) },
+  { title: "Requests/s", class: "number optional", cell: (one) => compact(one.requests) },
+];
+
+function load() {
+  const whole = parameter("whole");
+  const list = new List("brokers", "load.", 20);
+  const hot = new List("partitions with traffic", "hot.", 10);
+  const byBroker = poll("load", { whole }, ({ brokers }) => {
+    const page = list.select(brokers, ({ id }) => String(id));
+    return list.view(page, [
+      { title: "Broker", cell: ({ id }) => link(address(["brokers", id]), `Broker ${id}`) },
+      ...TRAFFIC,
+      { title: "Loop busy", class: "number", cell: (one) => share(one.busy, 0.7, "Busy part of the event loop") },
+      { title: "Fullest disk", class: "number", cell: (one) => share(one.fill, 0.8, "Used part of the disk") },
+    ]);
+  });
+  const byPartition = poll("hot-partitions", { whole, ...hot.query }, ({ partitions, partial }) => [
+    partial && notice("plain", "Traffic is unknown on the brokers with a dash above, and is left out here."),
+    (!partial || partitions.total > 0 || hot.search) &&
+      hot.view(partitions, [
+        { title: "Partition", class: "name", cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)] },
+        { title: "Leader", class: "number", cell: (one) => one.leader ?? UNKNOWN },
+        ...TRAFFIC,
+      ]),
+  ]);
+  const span = toggle("whole", "Average over the whole window (by default 15 minutes instead of one)", "hot.page");
+  return [section("Load from clients", span, byBroker), section("Hottest partitions", byPartition)];
+}
+
 function allBrokers() {
   const list = new List("brokers", "", 20);
   const view = (/** @type {Routes["brokers"]} */ { brokers }) =>
@@ -45,21 +88,13 @@ function allBrokers() {
       { title: "Out of sync", class: "number", cell: (one) => (one.out_of_sync ? badge("warning", count(one.out_of_sync)) : 0) },
       { title: "Stored", class: "number optional", cell: (one) => sum(size(one.bytes), one.bytes_partial) },
     ]);
-  return [heading("Brokers"), poll("brokers", list.query, view), section("Replicas", replicaMap({}))];
+  return [heading("Brokers"), poll("brokers", list.query, view), load(), section("Replicas", replicaMap({}))];
 }
 
 /** @param {Routes["broker"]["log_dirs"][number]} directory */
 function diskUse({ total_bytes: total, usable_bytes: usable }) {
   if (!total || total < 0 || usable === null) return UNKNOWN;
-  const meter = h("meter", {
-    class: "optional",
-    value: 1 - usable / total,
-    low: 0.8,
-    high: 0.9,
-    optimum: 0,
-    "aria-label": "Used part of the disk",
-  });
-  return [meter, ` ${size(usable)} free of ${size(total)}`];
+  return [meter(1 - usable / total, 0.8, "Used part of the disk"), ` ${size(usable)} free of ${size(total)}`];
 }
 
 /** @param {Routes["broker"]} answer */

@@ -1,6 +1,6 @@
 // What the operator reports: conditions, a roll node by node, and rebalances with their plans.
 import { address } from "../address.js";
-import { ago, count, duration, size, UNKNOWN } from "../format.js";
+import { ago, count, duration, percent, size, UNKNOWN } from "../format.js";
 import { List, table } from "../list.js";
 import { poll } from "../poll.js";
 import { h } from "../preact/preact.js";
@@ -25,9 +25,9 @@ function phase(name) {
   return name ? badge(PHASES[name] ?? "busy", name) : UNKNOWN;
 }
 
-/** Three conditions are good when true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
+/** Four conditions are good when true. The others exist only while they apply. @param {Condition} condition @returns {Tone} */
 function toneOf({ type, status }) {
-  if (["Ready", "Available", "Console"].includes(type)) return status === "True" ? "ok" : "warning";
+  if (["Ready", "Available", "Console", "Balanced"].includes(type)) return status === "True" ? "ok" : "warning";
   if (["Stalled", "Refused", "Lost"].includes(type)) return "critical";
   return /^(Reconciling|Draining|Changing|Replacing)/.test(type) ? "busy" : "warning";
 }
@@ -92,6 +92,7 @@ function rebalances(all) {
     [
       { title: "Rebalance", class: "name", cell: ({ name }) => link(address(["operator", "rebalances", name]), name) },
       { title: "Mode", class: "optional", cell: (one) => one.mode },
+      { title: "Reason", class: "wrap optional", cell: (one) => one.reason },
       { title: "Phase", cell: (one) => phase(one.phase) },
       { title: "Progress", cell: moves },
       { title: "Left to copy", class: "number optional", cell: (one) => size(bytesLeft(one)) },
@@ -127,6 +128,27 @@ function clusterView() {
   ]);
 }
 
+/** A broker that the plan empties has no figures after it. @param {Routes["rebalance"]} plan */
+function beforeAndAfter({ before, after }) {
+  const list = new List("brokers", "brokers.", 20);
+  /** @param {string} title @param {PlannedFigure} name @param {(value: Count) => string} format */
+  function column(title, name, format) {
+    const later = (/** @type {number} */ id) => after?.find((one) => one.id === id)?.[name] ?? null;
+    const cell = (/** @type {PlannedBroker} */ one) => [muted(format(one[name] ?? null), " → "), format(later(one.id))];
+    return { title, class: "number", cell };
+  }
+  const page = list.select(before ?? [], ({ id }) => String(id));
+  return list.view(page, [
+    { title: "Before → after", cell: ({ id }) => link(address(["brokers", id]), `Broker ${id}`) },
+    column("Leaders", "leaders", count),
+    column("Replicas", "replicas", count),
+    column("In/s, with replication", "bytesIn", size),
+    column("Out/s, with replication", "bytesOut", size),
+    column("Loop busy", "busyPercent", percent),
+    column("Disks full", "fillPercent", percent),
+  ]);
+}
+
 /** @param {string} name */
 function rebalanceView(name) {
   const list = new List("moves");
@@ -137,6 +159,8 @@ function rebalanceView(name) {
         facts([
           ["Phase", [phase(one.phase), " ", one.blocked]],
           ["Mode", one.mode],
+          ["Reason", one.reason || UNKNOWN],
+          ["Rates", one.load || UNKNOWN],
           ["Progress", moves(one)],
           ["Left to copy", `${size(bytesLeft(one))} of ${size(one.bytes)}`],
           ["Time left", timeLeft(one)],
@@ -147,12 +171,14 @@ function rebalanceView(name) {
       ]
     );
   });
-  const view = (/** @type {Routes["rebalance"]} */ { moves }) =>
-    list.view(moves, [
+  const view = (/** @type {Routes["rebalance"]} */ plan) => [
+    plan.before && h("div", { key: "figures", id: "planned-brokers" }, beforeAndAfter(plan)),
+    list.view(plan.moves, [
       { title: "Partition", class: "name", cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)] },
       { title: "From brokers", cell: (one) => code(one.from.join(", ")) },
       { title: "To brokers", cell: (one) => code(one.to.join(", ")) },
-    ]);
+    ]),
+  ];
   return [status, section("Plan", poll("rebalance", { name, ...list.query }, view, { interval: 5000 }))];
 }
 

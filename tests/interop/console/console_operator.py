@@ -41,16 +41,23 @@ def main(binaries, pictures=None):
             cluster.patch("kcl", "demo", {"spec": {"balancing": {"onScaleUp": False}}})
             cluster.patch("bpl", "brokers", {"spec": {"replicas": 4}})
             page.wait("a fourth broker runs", lambda: [row[2] for row in page.rows(NODES)] == ["Running"] * 7)
-            spec = {"clusterRef": {"name": "demo"}, "mode": "AddBrokers", "brokers": [3], "throttleBytesPerSecond": 100_000}
+            spec = {"clusterRef": {"name": "demo"}, "mode": "AddBrokers", "brokers": [3], "throttleBytesPerSecond": 100_000,
+                    "reason": "the <u>sale begins"}
             cluster.apply({"kind": "Rebalance", "metadata": {"name": "fill"}, "spec": spec})
             page.click("fill")
-            page.shows("Proposed", "demo-")
-            planned = cluster.get("rebalance", "fill")["status"]["proposal"]["moves"]
+            page.shows("Proposed", "demo-", spec["reason"], "Measured")
+            proposal = cluster.get("rebalance", "fill")["status"]["proposal"]
+            planned, filled = proposal["moves"], proposal["brokersAfter"][3]
+            checks.equal("the new broker, before and after", page.rows("#planned-brokers")[3][:3],
+                         ["Broker 3", f"0 → {filled['leaders']}", f"0 → {filled['replicas']}"])
             checks.equal("the plan is shown", [row[0] for row in page.rows("[data-route=rebalance]")],
-                         [f"{move['topic']}-{move['partition']}" for move in planned])
+                         [f"Broker {number}" for number in range(4)] + [f"{move['topic']}-{move['partition']}" for move in planned])
             cluster.patch("rebalance", "fill", {"spec": {"approvedRevision": 1}})
             page.shows("Executing", f"of {len(planned)} moves")
             page.review(checks, "rebalance", pictures)
+            page.go("#/brokers?whole=1")
+            page.shows("demo-", selector="[data-route=hot-partitions]")
+            page.review(checks, "load", pictures)
             page.go("#/topics/demo?map.problems=1")
             page.shows("Moving in", "oving out", selector="table")
             page.review(checks, "moves", pictures)

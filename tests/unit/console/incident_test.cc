@@ -5,6 +5,7 @@
 #include "console/consequences.h"
 #include "console/group_views.h"
 #include "console/lag.h"
+#include "console/load_views.h"
 #include "console/operator_view.h"
 #include "console/verdict.h"
 #include "console/views.h"
@@ -106,6 +107,48 @@ struct Cluster {
         });
     }
 };
+
+TEST_CASE_METHOD(Cluster,
+                 "The load is summed over replicas, and hides topics that are not listed") {
+    state.brokers[1].load = {
+        .window_ms = 900,
+        .busy = 0.25,
+        .recent_busy = 0.5,
+        .replicas = {{.topic = "t", .whole = {900, 0, 0, 1}, .recent = {10, 20, 0, 1}},
+                     {.topic = "secret", .recent = {500, 0, 0, 1}}}};
+    state.brokers[2].load = {.window_ms = 900,
+                             .replicas = {{.topic = "t", .recent = {0, 0, 5, 1}},
+                                          {.topic = "u", .recent = {70, 0, 0, 1}}}};
+    disk(1, 100, 250);
+    REQUIRE(show(show_load)["brokers"] == json::parse(R"([
+        {"id": 1, "in": 510, "out": 20, "requests": 2, "busy": 50, "fill": 75},
+        {"id": 2, "in": 70, "out": 5, "requests": 2, "busy": null, "fill": null}])"));
+    REQUIRE(show(show_hot_partitions)["partial"] == false);
+    REQUIRE(show(show_hot_partitions)["partitions"]["items"] == json::parse(R"([
+        {"topic": "u", "partition": 0, "leader": 2, "in": 70, "out": 0, "requests": 1},
+        {"topic": "t", "partition": 0, "leader": 1, "in": 10, "out": 25, "requests": 2}])"));
+    REQUIRE(show(show_load, {{"whole", "1"}})["brokers"][0]["busy"] == 25);
+    REQUIRE(show(show_hot_partitions, {{"whole", "1"}})["partitions"]["items"][0]["in"] == 900);
+}
+
+TEST_CASE_METHOD(Cluster, "An idle broker has no load, and a silent one an unknown load") {
+    state.brokers[1].load = {.window_ms = 900};
+    state.brokers[2].load = {.window_ms = 900,
+                             .replicas = {{.topic = "u", .recent = {7, 0, 0, 1}}}};
+    SECTION("down") {
+        stop_second_broker();
+    }
+    SECTION("slow") {
+        state.brokers[2].is_slow = true;
+    }
+    SECTION("Apache Kafka") {
+        state.brokers[2].load = {};
+    }
+    REQUIRE(show(show_load)["brokers"][0]["in"] == 0);
+    REQUIRE(show(show_load)["brokers"][1]["in"].is_null());
+    REQUIRE(show(show_hot_partitions)["partial"] == true);
+    REQUIRE(show(show_hot_partitions)["partitions"]["total"] == 0);
+}
 
 TEST_CASE_METHOD(Cluster, "A topic below min.insync.replicas is a critical problem") {
     REQUIRE(problems().empty());
