@@ -401,6 +401,21 @@ std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
     return object.dump();
 }
 
+std::string balance_run(const api::KafkaCluster& cluster, const std::string& name,
+                        const std::string& reason, std::optional<std::int64_t> bytes_max) {
+    json object = own_rebalance(cluster, name, "Full",
+                                {"KafkaCluster", cluster.metadata.name, cluster.metadata.uid});
+    object["metadata"]["annotations"][kAnnotationBalanceRun] = "true";
+    json& spec = object["spec"];
+    spec["reason"] = reason;
+    spec["approval"] = cluster.spec.balancing.mode == "Auto" ? "Auto" : "Manual";
+    set_unless_empty(spec, "excludedTopics", cluster.spec.balancing.excluded_topics);
+    if (bytes_max) {
+        spec["maxBytes"] = *bytes_max;
+    }
+    return object.dump();
+}
+
 std::string topic_rebalance(const api::KafkaCluster& cluster, const std::string& name,
                             const api::Metadata& owner, const std::string& topic,
                             std::int64_t replicas) {

@@ -23,6 +23,10 @@ std::string cluster_node(const Node& node);
 // A Rebalance that belongs to the cluster and needs no approval. spec.action is left to people.
 std::string rebalance(const api::KafkaCluster& cluster, const std::string& name,
                       std::string_view mode, const std::vector<std::int64_t>& brokers);
+// A run of balancing.mode. It has the annotation, and needs approval unless the mode is Auto.
+inline constexpr const char* kAnnotationBalanceRun = "millrace.dev/balance-run";
+std::string balance_run(const api::KafkaCluster& cluster, const std::string& name,
+                        const std::string& reason, std::optional<std::int64_t> bytes_max);
 // On the Rebalance of a KafkaTopic of another namespace, which cannot be its owner: "namespace/name".
 inline constexpr std::string_view kAnnotationTopic = "millrace.dev/kafka-topic";
 // Of a pod with Ephemeral storage: the size that was asked for. An admission policy may change the limit itself.

@@ -12,6 +12,7 @@
 #include "operator/pki/encoder_secret.h"
 #include "operator/pki/node_keys.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
+#include "operator/reconcile/cluster/capacity.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/empty_start.h"
 #include "operator/reconcile/cluster/feature_levels.h"
@@ -133,6 +134,8 @@ class ClusterPass : public std::enable_shared_from_this<ClusterPass> {
         x_input.encoder_version = encoder_version(caches, x_name);
         x_input.risks.emplace();
         x_input.environment = x_world.environment();
+        x_input.advice = x_world.loads[x_name].advice;
+        reconcile::recall_replicas(x_input);
         reconcile::screen_specs(x_input);
         reconcile::recall_state(x_input);
         reconcile::screen_restore(x_input);

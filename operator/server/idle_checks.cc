@@ -16,7 +16,8 @@ bool has_no_deadline(const nlohmann::json& resource) {
         const bool is_true = kube::text_at(condition, {"status"}) == "True";
         return type == "Ready" || type == "Available" || type == "Registry"
                    ? is_true
-                   : !is_true || kube::text_at(condition, {"reason"}).starts_with("Open");
+                   : !is_true || type == "Balanced" ||
+                         kube::text_at(condition, {"reason"}).starts_with("Open");
     };
     return kube::text_at(resource, {"status", "rollout", "phase"}) == "Idle" &&
            kube::number_at(resource, {"status", "underReplicated"}) == 0 &&

@@ -56,6 +56,8 @@ Node::Node(runtime::Runtime runtime, kube::Client& client, runtime::Metrics& met
     x_world.has_default_bucket = x_options.has_default_bucket;
     x_world.network = x_options.network;
     x_world.key_lane = runtime.disk.new_lane();
+    x_world.planners = runtime.disk.new_group("planner", 2);
+    x_world.alive = x_alive;
     register_metrics();
 }
 
@@ -256,7 +258,7 @@ void Node::run_pass(const WorkKey& key, PassDone done) {
     // In the order of Subject.
     constexpr std::array kPasses{run_ensemble_pass,  run_cluster_pass, run_topic_pass,
                                  run_user_pass,      run_link_pass,    run_schema_pass,
-                                 run_rebalance_pass, run_drift_pass};
+                                 run_rebalance_pass, run_load_pass,    run_drift_pass};
     static_assert(kPasses.size() == static_cast<std::size_t>(Subject::drift) + 1);
     kPasses.at(static_cast<std::size_t>(key.subject))(x_world, key.name, std::move(done));
 }

@@ -11,6 +11,7 @@
 #include "operator/clients/topic_watches.h"
 #include "operator/pki/context.h"
 #include "operator/pki/own_key.h"
+#include "operator/reconcile/cluster/adviser.h"
 #include "operator/reconcile/nodes/requeue.h"
 #include "operator/server/idle_checks.h"
 #include "operator/server/roll_slots.h"
@@ -26,6 +27,12 @@ struct ClusterView {
     api::KafkaCluster cluster;
     std::shared_ptr<TopicLink> link;  // null: no broker serves
     std::string new_broker;           // one that has not served yet; empty: none
+};
+
+struct LoadWatch {
+    reconcile::Adviser adviser;
+    reconcile::Advice advice;
+    std::optional<std::set<kafka::TopicPartition>> resting;  // as in reconcile::RebalanceInput
 };
 
 struct World : PkiContext {
@@ -49,6 +56,9 @@ struct World : PkiContext {
     runtime::DiskLane key_lane{};     // on which the RSA keys of users are generated
     bool has_default_bucket = false;  // as in reconcile::Environment
     std::map<kube::ObjectName, std::shared_ptr<RegistryClient>> registries{};  // by cluster
+    std::map<kube::ObjectName, LoadWatch> loads{};                             // by cluster
+    runtime::ThreadGroup planners{};  // a plan can take seconds, which the loop must not wait for
+    std::weak_ptr<int> alive{};       // a plan may end after the world
 
     // In the local mode, nodes run the operator's own programs, whatever their image is called.
     bool has_own_programs(const std::string& image) const {
@@ -77,6 +87,7 @@ void run_link_pass(World& world, const kube::ObjectName& name, PassDone done);
 void run_schema_pass(World& world, const kube::ObjectName& name, PassDone done);
 // Looks at all topics of a cluster in a few requests, and enqueues those that are no longer as their own passes saw them.
 void run_drift_pass(World& world, const kube::ObjectName& cluster, PassDone done);
+void run_load_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 void run_rebalance_pass(World& world, const kube::ObjectName& cluster, PassDone done);
 
 // A client of the brokers that serve, at the listener that they use among themselves; null when none does.

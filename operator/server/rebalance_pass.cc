@@ -2,6 +2,7 @@
 
 #include "lib/rebalance/admin.h"
 #include "operator/kube/json_text.h"
+#include "operator/reconcile/cluster/balancing.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/stop_state.h"
 #include "operator/reconcile/topics/plan_rebalance.h"
@@ -126,19 +127,41 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
         return false;
     }
 
-    // Traffic takes many requests, so it is measured only when a plan turns out to be due, which is then made again.
+    // The throttle of a run of balancing.mode follows the load.
     void act(rebalance::Snapshot snapshot) {
         x_pause = rebalance::step_pause(snapshot);
-        decide(std::move(snapshot));
-        if (!needs_traffic()) {
+        const auto next = std::bind_front(&RebalancePass::plan, shared_from_this(), false);
+        const bool has_run = std::ranges::any_of(x_input.rebalances, [](const api::Rebalance& one) {
+            return reconcile::is_balance_run(one) && reconcile::is_active(one);
+        });
+        has_run ? observe_load(x_link->client(), std::move(snapshot), next)
+                : next(std::move(snapshot));
+    }
+
+    // Traffic may take many requests, so it is read only when a plan turns out to be due, which is then made again.
+    void plan(bool is_final, rebalance::Snapshot snapshot) {
+        if (std::ranges::none_of(x_input.rebalances, [](const api::Rebalance& one) {
+                return reconcile::is_active(one) && one.status.proposal.moves.empty();
+            })) {
+            decide(std::move(snapshot));
             send();
             return;
         }
-        observe_traffic(x_link->client(), std::move(*x_input.snapshot), x_input.now,
-                        [self = shared_from_this()](rebalance::Snapshot measured) {
-                            self->decide(std::move(measured));
-                            self->send();
-                        });
+        x_input.snapshot = std::move(snapshot);
+        x_input.now = x_world.loop.wall_now();
+        x_input.resting = x_world.loads[x_cluster].resting;
+        const auto self = shared_from_this();
+        x_world.runtime.disk.submit_to(
+            x_world.planners, [self] { self->x_plan = reconcile::plan_rebalances(self->x_input); },
+            [this, self, is_final, alive = x_world.alive] {
+                if (alive.expired()) {
+                    return;
+                }
+                is_final || x_input.snapshot->is_measured || !needs_traffic()
+                    ? send()
+                    : observe_traffic(x_link->client(), std::move(*x_input.snapshot), x_input.now,
+                                      std::bind_front(&RebalancePass::plan, self, true));
+            });
     }
 
     void send() {

@@ -59,7 +59,8 @@ std::int64_t desired_nodes(const Caches& caches, const nlohmann::json& resource,
     std::int64_t brokers = 0;
     for (const kube::JsonPtr& pool : caches.referring("BrokerPool", kube::name_of(resource))) {
         if (kube::text_at(*pool, {"metadata", "deletionTimestamp"}).empty()) {
-            brokers += kube::number_at(*pool, {"spec", "replicas"});
+            brokers += kube::number_at(*pool, {"status", "autoscaledReplicas"},
+                                       kube::number_at(*pool, {"spec", "replicas"}));
         }
     }
     return brokers;
@@ -72,6 +73,20 @@ std::int64_t registry_pods(const Caches& caches, const nlohmann::json& cluster, 
     }
     const bool has_brokers = desired_nodes(caches, cluster, resources::Role::broker) > 0;
     return has_brokers ? kube::number_at(cluster, {"spec", "registry", "replicas"}) : 0;
+}
+
+std::vector<runtime::MetricSample> blocked_pools(const Caches& caches) {
+    std::vector<runtime::MetricSample> samples;
+    for (const kube::JsonPtr& pool : caches.all("BrokerPool", "")) {
+        for (const auto& [type, what] : {std::pair(reconcile::kGrowthBlocked, "volume"),
+                                         std::pair(reconcile::kScalingBlocked, "brokers")}) {
+            if (!condition_of(*pool, type).is_null()) {
+                samples.push_back({resource_labels("BrokerPool", kube::name_of(*pool)), 1});
+                samples.back().labels.emplace_back("what", what);
+            }
+        }
+    }
+    return samples;
 }
 
 // The settings and arguments of a pod, which name every file that its server reads.
@@ -108,6 +123,9 @@ ResourceMetrics::ResourceMetrics(const Caches& caches, runtime::Metrics& metrics
         kGauge, "millrace_operator_certificate_expiry_timestamp_seconds",
         "When a certificate of a cluster, an ensemble or a user expires, in seconds since 1970.",
         [this] { return certificate_expiries(); });
+    metrics.family_callback(kGauge, "millrace_operator_capacity_blocked",
+                            "1 for a pool whose volumes or brokers cannot follow its load.",
+                            [this] { return blocked_pools(x_caches); });
 }
 
 void ResourceMetrics::take_change(const kube::JsonPtr& before, const kube::JsonPtr& after) {

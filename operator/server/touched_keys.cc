@@ -163,6 +163,7 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
             add_team_kinds(caches, name, keys);
             add_links(caches, name, keys);
             keys.push_back({Subject::drift, name});
+            keys.push_back({Subject::load, name});
         }
     } else if (kind == "KafkaTopic") {
         if (!is_first_write(before, after)) {
@@ -193,6 +194,9 @@ std::vector<WorkKey> touched_keys(const Caches& caches, const JsonPtr& before,
         const bool is_coordinator = text_at(object, {"spec", "role"}) == kCoordinator;
         keys.push_back({is_coordinator ? Subject::ensemble : Subject::cluster,
                         {name.name_space, cluster_name}});
+        if (kind == "BrokerPool" && concerns_topics(before, after)) {
+            keys.push_back({Subject::load, {name.name_space, cluster_name}});
+        }
     } else {
         const std::string role = text_at(object, {"metadata", "labels", resources::kLabelRole});
         const std::string cluster =

@@ -9,8 +9,8 @@
 namespace millrace::kube_operator::server {
 
 // In the order of Subject.
-constexpr std::array<std::string_view, 8> kSubjectNames{
-    "ensemble", "cluster", "topic", "user", "link", "schema", "rebalance", "drift"};
+constexpr std::array<std::string_view, 9> kSubjectNames{
+    "ensemble", "cluster", "topic", "user", "link", "schema", "rebalance", "load", "drift"};
 static_assert(kSubjectNames.size() == static_cast<std::size_t>(Subject::drift) + 1);
 
 std::string_view name_of(Subject subject) {

@@ -9,8 +9,8 @@
 
 namespace millrace::kube_operator::server {
 
-// A pass over rebalances, or for the drift of topics, is about all those of one cluster, and has the name of that.
-enum class Subject { ensemble, cluster, topic, user, link, schema, rebalance, drift };
+// A pass over rebalances or load, or for the drift of topics, is about all those of one cluster, and has the name of that.
+enum class Subject { ensemble, cluster, topic, user, link, schema, rebalance, load, drift };
 std::string_view name_of(Subject subject);
 
 struct WorkKey {

@@ -10,6 +10,7 @@
 #include "operator/reconcile/cluster/backup_settings.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
 #include "operator/reconcile/cluster/bucket_settings.h"
+#include "operator/reconcile/cluster/capacity.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/derived_names.h"
 #include "operator/reconcile/cluster/feature_levels.h"
@@ -147,6 +148,8 @@ std::optional<std::int64_t> free_id(const ClusterInput& input, const api::Broker
     return second_choice;
 }
 
+}  // namespace
+
 std::set<std::int64_t> ids_of_pool(const ClusterInput& input, const std::string& pool) {
     std::set<std::int64_t> ids;
     for (const api::ClusterNode& node : input.nodes) {
@@ -162,7 +165,23 @@ std::set<std::int64_t> ids_of_pool(const ClusterInput& input, const std::string&
     return ids;
 }
 
-}  // namespace
+NodeIds leaving_order(const ClusterInput& input, const api::BrokerPool& pool) {
+    NodeIds first;
+    // A step of autoscale that is undone takes back the brokers that it could not start.
+    for (const api::ClusterNode& record : input.nodes) {
+        if (pool.spec.replicas_max && record.status.served_hash.empty()) {
+            first.push_back(record.spec.node_id);
+        }
+    }
+    std::ranges::copy(pool.spec.remove_node_ids, std::back_inserter(first));
+    std::ranges::copy(pool.spec.drain_node_ids, std::back_inserter(first));
+    std::set<std::int64_t> others = ids_of_pool(input, pool.metadata.name);
+    NodeIds order;
+    std::ranges::copy_if(first, std::back_inserter(order),
+                         [&](auto id) { return others.erase(id) > 0; });
+    std::ranges::copy(removal_order(input, others), std::back_inserter(order));
+    return order;
+}
 
 std::int64_t internal_topic_replicas(const ClusterInput& input) {
     const api::KafkaClusterStatus& status = input.cluster.status;
@@ -209,15 +228,8 @@ void choose_ids(const ClusterInput& input, std::set<std::int64_t>& taken,
                 std::set<std::int64_t>& ids, PoolNodes& wanted) {
     const api::BrokerPoolSpec& spec = wanted.pool->spec;
     const auto replicas = static_cast<std::size_t>(spec.replicas);
-    NodeIds candidates = spec.remove_node_ids;
-    candidates.insert(candidates.end(), spec.drain_node_ids.begin(), spec.drain_node_ids.end());
-    std::set<std::int64_t> others = ids;
-    for (const std::int64_t id : candidates) {
-        others.erase(id);
-    }
-    std::ranges::copy(removal_order(input, others), std::back_inserter(candidates));
-    for (const std::int64_t id : candidates) {
-        if (ids.contains(id) && ids.size() - wanted.leaving.size() > replicas) {
+    for (const std::int64_t id : leaving_order(input, *wanted.pool)) {
+        if (ids.size() - wanted.leaving.size() > replicas) {
             wanted.leaving.insert(id);
         }
     }
@@ -344,6 +356,7 @@ std::vector<PoolNodes> wanted_brokers(const ClusterInput& input, const std::stri
                 report(wanted, "NodeCheckFailed", std::move(problem));
             }
             add_volumes(input, wanted, node);
+            give_grown_sizes(input, pool, node);
             if (!settle(input, node, wanted)) {
                 continue;
             }

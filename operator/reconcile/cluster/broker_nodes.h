@@ -24,6 +24,10 @@ struct PoolNodes {
     bool frozen = false;          // nothing that runs is restarted: the settings are refused
 };
 
+// The brokers of a pool that have a ClusterNode or a pod, and the order in which they would leave.
+std::set<std::int64_t> ids_of_pool(const ClusterInput& input, const std::string& pool);
+NodeIds leaving_order(const ClusterInput& input, const api::BrokerPool& pool);
+
 // Replicas of the topics that brokers create for themselves. Brokers read it once, when such a topic is made: it is chosen with the first
 // brokers and never follows their number.
 std::int64_t internal_topic_replicas(const ClusterInput& input);

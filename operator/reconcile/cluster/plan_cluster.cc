@@ -4,8 +4,10 @@
 #include <set>
 
 #include "operator/reconcile/cluster/backup_status.h"
+#include "operator/reconcile/cluster/balancing.h"
 #include "operator/reconcile/cluster/broker_nodes.h"
 #include "operator/reconcile/cluster/bucket_choice.h"
+#include "operator/reconcile/cluster/capacity.h"
 #include "operator/reconcile/cluster/cluster_restore.h"
 #include "operator/reconcile/cluster/disk_trouble.h"
 #include "operator/reconcile/cluster/empty_start.h"
@@ -175,17 +177,6 @@ api::BrokerPoolStatus pool_status(const ClusterInput& input, const PoolNodes& wa
     stamp_or_withdraw(status.conditions, "Warning", wanted.warning, pool.metadata.generation,
                       input.environment.now);
     return status;
-}
-
-// A Rebalance of the cluster's own that is not complete, for the column Status; empty: none.
-std::string rebalance_activity(const ClusterInput& input) {
-    for (const api::Rebalance& own : input.rebalances) {
-        const api::Condition* done = api::find_condition(own.status.conditions, "Ready");
-        if (done != nullptr && done->status != "True") {
-            return fmt::format("; Rebalance {}: {}", own.metadata.name, done->message);
-        }
-    }
-    return "";
 }
 
 // A pool that nothing is done about yet.
@@ -528,6 +519,7 @@ std::optional<Announce> report_refusals(const ClusterInput& input,
         }
         mark_refused(status.conditions, own, status.observed_generation, now);
     }
+    report_refused_growth(input, refusals, plan);
     std::optional<Announce> event =
         mark_refused(plan.status.conditions, refusals, plan.status.observed_generation, now);
     mark_progress(plan, now);
@@ -591,6 +583,7 @@ ClusterPlan plan_cluster(const ClusterInput& input) {
         } else if (!coordinators.connect.empty()) {
             plan_listeners(input, wanted_brokers(input, coordinators.connect), plan);
         }
+        plan_balancing(input, plan);
     }
     tell_news(input, plan);
     return plan;

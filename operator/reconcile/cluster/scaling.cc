@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "lib/base/collections.h"
+#include "operator/reconcile/cluster/balancing.h"
+#include "operator/reconcile/cluster/capacity.h"
 #include "operator/reconcile/cluster/restart_gate.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/restore_wait.h"
@@ -18,20 +20,11 @@ using resources::Node;
 using resources::Volume;
 
 // Time for a topic that was being created to reach the controller.
-constexpr std::int64_t kSettleMillis = 3000;
+constexpr Duration kSettleTime = 3s;
 constexpr const char* kStandIn = "StandIn";  // condition and phase of a ClusterNode
 
 bool has(const NodeIds& ids, std::int64_t id) {
     return std::ranges::find(ids, id) != ids.end();
-}
-
-// Whether the condition has had its status for so long.
-bool has_settled(const std::vector<api::Condition>& conditions, std::string_view type, WallTime now,
-                 std::int64_t millis = kSettleMillis) {
-    const api::Condition* found = api::find_condition(conditions, type);
-    const auto since =
-        found == nullptr ? std::nullopt : api::parse_time(found->last_transition_time);
-    return since && now.millis - since->millis >= millis;
 }
 
 // Why no broker can be removed; empty: they can.
@@ -139,8 +132,8 @@ bool needs_stand_in(const ClusterInput& input, const api::ClusterNode& record) {
     }
     const RestartRisk& risk = *find_load(input, id);
     return risk.unavailable.count + risk.single_replica.count == 0 &&
-           has_settled(record.status.conditions, "Ready", input.environment.now,
-                       policy.after_s * kMillisPerSecond);
+           has_lasted(record.status.conditions, "Ready", input.environment.now,
+                      1s * policy.after_s);
 }
 
 void plan_cordon(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
@@ -153,7 +146,7 @@ void plan_cordon(const ClusterInput& input, const Brokers& brokers, ClusterPlan&
 }
 
 void plan_drain(const ClusterInput& input, const Brokers& brokers, ClusterPlan& plan) {
-    constexpr std::int64_t kWhileDownMillis = 60'000;
+    constexpr Duration kWhileDown = 60s;
     const std::string name = drain_name(input.cluster.metadata.name);
     const bool holds_replicas = std::ranges::any_of(
         brokers.leaving, [&input](std::int64_t id) { return find_load(input, id) != nullptr; });
@@ -168,8 +161,8 @@ void plan_drain(const ClusterInput& input, const Brokers& brokers, ClusterPlan& 
     // A topic was created on a broker after it had been drained.
     const bool is_outdated =
         holds_replicas && present->status.phase == "Completed" &&
-        has_settled(present->status.conditions, "Ready", input.environment.now,
-                    find_awaited(input, brokers.leaving) ? kWhileDownMillis : kSettleMillis);
+        has_lasted(present->status.conditions, "Ready", input.environment.now,
+                   find_awaited(input, brokers.leaving) ? kWhileDown : kSettleTime);
     keep_or_delete(input, *present,
                    !brokers.leaving.empty() && !is_outdated &&
                        std::ranges::all_of(brokers.leaving, is_named) &&
@@ -221,8 +214,12 @@ void plan_imbalance(const ClusterInput& input, const Brokers& brokers, ClusterPl
     const std::optional<WallTime> checked = api::parse_time(cluster.status.balance_checked_at);
     const bool is_due =
         interval && (!checked || now.millis - checked->millis >= *interval * kMillisPerSecond);
-    const bool is_quiet = input.rebalances.empty() && brokers.leaving.empty() &&
-                          brokers.starting.empty() && plan.status.balanced_ids == brokers.staying &&
+    const auto is_idle_run = [](const api::Rebalance& one) {
+        return is_balance_run(one) && one.status.phase != "Executing";
+    };
+    const bool is_quiet = std::ranges::all_of(input.rebalances, is_idle_run) &&
+                          brokers.leaving.empty() && brokers.starting.empty() &&
+                          plan.status.balanced_ids == brokers.staying &&
                           plan.status.controller_id && plan.status.under_replicated == 0 &&
                           plan.status.rollout.phase == "Idle";
     if (is_due && is_quiet && !next_window(cluster.spec.rollout.windows, now)) {
@@ -319,7 +316,8 @@ PoolDeletions plan_pool_deletions(const std::vector<api::BrokerPool>& pools,
     PoolDeletions plan;
     for (const api::BrokerPool& pool : pools) {
         const bool has_heir = std::ranges::any_of(pools, [&pool](const api::BrokerPool& other) {
-            return &other != &pool && !other.metadata.deleting() && other.spec.replicas > 0;
+            return &other != &pool && !other.metadata.deleting() &&
+                   (other.spec.replicas > 0 || other.spec.replicas_max);
         });
         const bool stays = !pool.metadata.deleting();
         const bool is_held = has_cluster && has_heir && (stays || awaits_drain(pool, nodes));
@@ -331,6 +329,16 @@ PoolDeletions plan_pool_deletions(const std::vector<api::BrokerPool>& pools,
         }
     }
     return plan;
+}
+
+std::string rebalance_activity(const ClusterInput& input) {
+    for (const api::Rebalance& own : input.rebalances) {
+        const api::Condition* done = api::find_condition(own.status.conditions, "Ready");
+        if (done != nullptr && done->status != "True") {
+            return fmt::format("; Rebalance {}: {}", own.metadata.name, done->message);
+        }
+    }
+    return "";
 }
 
 std::string drain_phase(const ClusterInput& input, const Node& node, ClusterPlan& plan) {
@@ -376,7 +384,7 @@ bool remove_if_drained(const ClusterInput& input, const Node& node, const api::C
         stamp(status.conditions,
               condition("Unregistered", true, "Drained", "the broker has left the cluster"),
               status.observed_generation, now);
-        if (has_settled(status.conditions, "Unregistered", now)) {
+        if (has_lasted(status.conditions, "Unregistered", now, kSettleTime)) {
             delete_objects(input, node, *record, plan);
             return true;
         }
@@ -448,6 +456,7 @@ void plan_scaling(const ClusterInput& input, const std::vector<PoolNodes>& pools
             }
         }
         report_drain(input, brokers, pools[i], status);
+        plan_capacity(input, *pools[i].pool, status, plan);
     }
 }
 

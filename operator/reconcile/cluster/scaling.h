@@ -19,6 +19,9 @@ bool remove_if_drained(const ClusterInput& input, const resources::Node& node,
 bool stand_in(const ClusterInput& input, resources::Node node, const api::ClusterNode* record,
               ClusterPlan& plan);
 
+// A Rebalance of the cluster's own that is not complete, for the column Status; empty: none.
+std::string rebalance_activity(const ClusterInput& input);
+
 // Phase of a broker that runs and is to hold no replica: Draining or Drained.
 std::string drain_phase(const ClusterInput& input, const resources::Node& node, ClusterPlan& plan);
 

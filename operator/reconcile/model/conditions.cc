@@ -23,7 +23,9 @@ bool is_passing(const std::string& reason) {
            reason == "WaitingForRestore" || reason == kClusterStopping ||
            reason == kClusterStopped || reason == kClusterStarting || reason == "ClustersRunning" ||
            reason == "RegistryStarting" || reason == "RegistryRolling" ||
-           reason == "RegistryServing" || reason == "WaitingForRegistry" ||
+           reason == "RegistryServing" || reason == "WaitingForRegistry" || reason == "Uneven" ||
+           reason == "Rebalancing" || reason == "Proposed" || reason == "Resting" ||
+           reason == "Resizing" ||
            (reason.starts_with("Restore") && reason != "RestoreFailed" &&
             reason != "RestoreIgnored");
 }
@@ -37,7 +39,8 @@ std::optional<Announce> change_of(const api::Condition* before, const api::Condi
         return std::nullopt;
     }
     // "Ready" tells how it begins and when all is well again.
-    if (after.type == "Available" && !held) {
+    if ((after.type == "Available" && !held) ||
+        (after.type == kBalanced && after.status != "False")) {
         return std::nullopt;
     }
     if (after.type == "Ready" && holds) {
@@ -69,6 +72,14 @@ void stamp(std::vector<api::Condition>& conditions, api::Condition condition,
 
 void withdraw(std::vector<api::Condition>& conditions, std::string_view type) {
     std::erase_if(conditions, [type](const api::Condition& one) { return one.type == type; });
+}
+
+bool has_lasted(const std::vector<api::Condition>& conditions, std::string_view type, WallTime now,
+                std::chrono::duration<double> time) {
+    const api::Condition* found = api::find_condition(conditions, type);
+    const auto since =
+        found == nullptr ? std::nullopt : api::parse_time(found->last_transition_time);
+    return since && 1ms * (now.millis - since->millis) >= time;
 }
 
 void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int64_t generation,

@@ -21,6 +21,10 @@ void stamp_or_withdraw(std::vector<api::Condition>& conditions, std::string_view
                        const std::optional<api::Condition>& condition, std::int64_t generation,
                        WallTime now);
 
+// Whether the condition has had its status for so long.
+bool has_lasted(const std::vector<api::Condition>& conditions, std::string_view type, WallTime now,
+                std::chrono::duration<double> time);
+
 // Sets or withdraws the condition "Paused".
 void mark_paused(std::vector<api::Condition>& conditions, bool paused, std::int64_t generation,
                  WallTime now);

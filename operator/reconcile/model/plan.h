@@ -16,6 +16,7 @@
 #include "operator/api/kafka_topic.h"
 #include "operator/api/rebalance.h"
 #include "operator/reconcile/model/actions.h"
+#include "operator/reconcile/model/advice.h"
 #include "operator/reconcile/model/backup_view.h"
 #include "operator/reconcile/model/broker_requests.h"
 #include "operator/reconcile/model/console_view.h"
@@ -212,6 +213,7 @@ struct ClusterInput {
     Environment environment;
     RegistryView registry{};
     std::vector<PodView> registry_pods{};
+    Advice advice{};
 };
 struct ClusterPlan {
     std::vector<WantedCertificate> certificates;  // to be in their Secrets before the actions

@@ -58,7 +58,7 @@ std::optional<api::Condition> claims_warning(const std::vector<resources::Node>&
                                 "or change {4} to a size above {1} that the storage can provide",
                                 name, claim.capacity, claim.size, failure, size_field(node)));
             }
-            if (keeps_larger_request(claim, node.storage.size)) {
+            if (node.storage.grow_limit.empty() && keeps_larger_request(claim, node.storage.size)) {
                 larger.push_back(fmt::format("{} ({})", name, claim.size));
                 field = size_field(node);
             }

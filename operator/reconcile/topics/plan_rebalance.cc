@@ -2,7 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
+
+#include "lib/base/collections.h"
 #include "lib/rebalance/upkeep.h"
+#include "operator/reconcile/cluster/balancing.h"
 #include "operator/reconcile/cluster/scaling.h"
 #include "operator/reconcile/model/conditions.h"
 #include "operator/reconcile/model/progress.h"
@@ -17,32 +21,11 @@ using rebalance::Mode;
 constexpr std::size_t kMessageMax = 800;
 constexpr const char* kRestricted = "excludedTopics or maxBytes has changed";
 
-// A number that no broker can have becomes -1.
-BrokerIds broker_ids(const NodeIds& ids) {
-    BrokerIds narrow;
-    for (const std::int64_t id : ids) {
-        narrow.push_back(std::in_range<std::int32_t>(id) ? static_cast<std::int32_t>(id) : -1);
-    }
-    return narrow;
-}
-
 Mode mode_of(const api::RebalanceSpec& spec) {
     if (spec.brokers.empty()) {
         return spec.mode == "Leaders" ? Mode::leaders : Mode::full;
     }
     return spec.mode == "AddBrokers" ? Mode::add : Mode::remove;
-}
-
-std::vector<rebalance::Move> moves_of(const api::Proposal& proposal) {
-    std::vector<rebalance::Move> moves;
-    for (const api::PartitionMove& move : proposal.moves) {
-        moves.push_back(
-            {{move.topic, kafka::PartitionId(static_cast<std::int32_t>(move.partition))},
-             broker_ids(move.from),
-             broker_ids(move.to),
-             move.directory});
-    }
-    return moves;
 }
 
 std::string blocked_text(std::vector<std::string> blocked) {
@@ -53,6 +36,20 @@ std::string blocked_text(std::vector<std::string> blocked) {
                       : fmt::format("{} partitions cannot move: {}{}", count,
                                     fmt::join(blocked, "; "), count > kNamed ? "; ..." : "")
                             .substr(0, kMessageMax);
+}
+
+std::vector<api::BrokerLoad> loads_of(const rebalance::BrokerFigures& brokers, bool has_traffic) {
+    const auto percent = [](double share) -> std::int64_t { return std::llround(100 * share); };
+    const auto rate = [&](std::int64_t one) {
+        return has_traffic ? std::optional(one) : std::nullopt;
+    };
+    std::vector<api::BrokerLoad> loads;
+    for (const auto& [id, one] : brokers) {
+        loads.push_back({id, one.replicas, one.leaders, one.bytes, rate(one.bytes_in),
+                         rate(one.bytes_out), one.busy.transform(percent),
+                         one.fill.transform(percent)});
+    }
+    return loads;
 }
 
 bool is_approved(const api::RebalanceSpec& spec, const api::Proposal& proposal) {
@@ -174,11 +171,18 @@ class Transition {
         if (x_spec.mode == "Disks") {
             return plan_directories(*x_input.snapshot, restrictions());
         }
+        rebalance::Restrictions allowed = restrictions();
+        if (is_balance_run(x_resource)) {
+            // In doubt, only leaders and hard goals cause moves.
+            allowed.resting = x_input.resting && load_doubt(*x_input.snapshot).empty()
+                                  ? *x_input.resting
+                                  : key_set(x_input.snapshot->partitions);
+        }
         return changes_replicas(x_spec)
                    ? plan_replicas(*x_input.snapshot, x_spec.topic,
                                    static_cast<std::size_t>(x_spec.replicas.value_or(1)), leaving())
                    : rebalance::plan(*x_input.snapshot, mode_of(x_spec), broker_ids(x_spec.brokers),
-                                     restrictions());
+                                     allowed);
     }
 
     // Why it can neither plan nor begin; empty: it can. A plan made without one of the brokers would leave that one out.
@@ -224,6 +228,12 @@ class Transition {
         ++proposal.revision;
         proposal.before = plan->before;
         proposal.after = plan->after;
+        const bool has_traffic = x_input.snapshot->has_traffic;
+        proposal.load = x_input.snapshot->is_measured ? "Measured"
+                        : has_traffic                 ? "Estimated"
+                                                      : "Unknown";
+        proposal.brokers_before = loads_of(plan->brokers_before, has_traffic);
+        proposal.brokers_after = loads_of(plan->brokers_after, has_traffic);
         proposal.is_partial = std::ssize(plan->moves) > api::kProposalMovesMax;
         plan->moves.resize(std::min<std::size_t>(plan->moves.size(), api::kProposalMovesMax));
         for (const rebalance::Move& move : plan->moves) {
@@ -303,9 +313,12 @@ class Transition {
         if (!has_finalizer(x_resource)) {
             return;
         }
+        const bool is_run = is_balance_run(x_resource);
         rebalance::Step step =
             next_step(*x_input.snapshot, moves,
-                      {x_spec.limits.throttle, x_spec.limits.moves_per_broker}, progress.throttle);
+                      {x_spec.limits.throttle, x_spec.limits.moves_per_broker,
+                       is_run && x_spec.limits.throttle == api::kDefaultThrottle},
+                      progress.throttle);
         changes = std::move(step.changes);
         progress = {fmt::format("{}/{}", step.done, moves.size()), step.bytes_left,
                     changes.throttle ? changes.throttle->rate : progress.throttle};
@@ -320,7 +333,8 @@ class Transition {
             progress.throttle = x_resource.status.progress.throttle;
             changes = {};
             enter("Executing", absent + ", to remove its throttle");
-        } else if ((x_status.proposal.is_partial && !x_spec.bytes_max) || has_replicas_left()) {
+        } else if ((x_status.proposal.is_partial && !x_spec.bytes_max && !is_run) ||
+                   has_replicas_left()) {
             plan_again("more partitions have to move");
         } else {
             complete();

@@ -16,6 +16,8 @@ struct RebalanceInput {
     NodeIds brokers;  // those with a ClusterNode; none when the cluster is gone
     bool is_draining_volumes = false;
     WallTime now;
+    // What a run of balancing.mode has to leave in place. It is unknown after a restart.
+    std::optional<std::set<kafka::TopicPartition>> resting{};
 };
 
 struct RebalancePlan {

@@ -64,14 +64,14 @@ TEST_CASE("figures of a cluster concern no topic, its readiness does") {
     REQUIRE(f.keys(shared(before), shared(after)) == Keys{"cluster/n/demo"});
     after["status"]["conditions"] = {{{"type", "Ready"}, {"status", "True"}}};
     REQUIRE(f.keys(shared(before), shared(after)) ==
-            Keys{"cluster/n/demo", "topic/n/t", "drift/n/demo"});
+            Keys{"cluster/n/demo", "topic/n/t", "drift/n/demo", "load/n/demo"});
 }
 
 TEST_CASE("pools, nodes and pods concern their cluster or ensemble") {
     Fixture f({});
     const json reference = {{"clusterRef", {{"name", "demo"}}}};
     REQUIRE(f.keys(nullptr, shared(resource("BrokerPool", "p", reference))) ==
-            Keys{"cluster/n/demo"});
+            Keys{"cluster/n/demo", "load/n/demo"});
     json node = resource("ClusterNode", "c-1", reference);
     node["spec"]["role"] = "coordinator";
     REQUIRE(f.keys(shared(node), nullptr) == Keys{"ensemble/n/demo"});

@@ -1,0 +1,28 @@
+// Follows the advice on the size of pools (autoscale) and of their claims (storage.autoGrow).
+#pragma once
+
+#include "operator/reconcile/cluster/broker_nodes.h"
+
+namespace millrace::kube_operator::reconcile {
+
+inline constexpr const char* kCannotExpand = "CannotExpand";  // a reason of kGrowthBlocked
+
+// 0 if the text is no quantity.
+std::int64_t bytes_of(const std::string& quantity);
+
+// Replaces spec.replicas in the input by the number that autoscale has chosen.
+void recall_replicas(ClusterInput& input);
+
+// Raises the sizes of a broker's claims to what they have grown to, or are to grow to now.
+void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
+                      resources::Node& node);
+
+// Changes only the status. A new number of brokers is stored before a later pass acts on it.
+void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,
+                   api::BrokerPoolStatus& status, ClusterPlan& plan);
+
+// Reports the claims that the API server has refused to enlarge.
+void report_refused_growth(const ClusterInput& input, const std::vector<Refusal>& refusals,
+                           ClusterPlan& plan);
+
+}  // namespace millrace::kube_operator::reconcile
