@@ -18,6 +18,7 @@ REPLICAS = "kafka_server_replicamanager_"
 CONTROLLER = "kafka_controller_kafkacontroller_"
 REQUESTS = "kafka_network_requestmetrics_"
 TIER = "millrace_broker_tier_"
+LOGS = "millrace_broker_log_directory_"
 BACKUP = "millrace_backup_"
 TOPIC = '{@,topic=~"$topic"}'
 GROUP = '{@,topic=~"$topic",consumergroup=~"$group"}'
@@ -222,11 +223,16 @@ BROKERS = [
     graph("Size of logs", "The bytes of all logs on each broker.", "bytes", lines("millrace_broker_log_directory_size_bytes{@}")),
     graph("Free space of the fullest disk", "The free space of each broker's fullest volume. A full log directory goes offline.", "bytes",
           lines("min by (pod) (millrace_broker_log_directory_usable_bytes{@})")),
+    graph("Fill of the fullest disk", "The share of the space for logs that is used. Rebalances fill no disk above 80 %.", "percentunit",
+          lines(f"max by (pod) ({LOGS}size_bytes{{@}} / ({LOGS}size_bytes{{@}} + {LOGS}usable_bytes{{@}}))")),
+    graph("Hottest partitions", "The ten replicas that clients write and read most. Each broker reports only its five hottest.", "Bps",
+          lines("millrace_broker_hot_partition_bytes_per_second{@}", "topic,partition,pod", top=10)),
     graph("Disk traffic", "The bytes that each broker writes to disk and reads from it. Reads mean that the page cache lacks the records.",
           "Bps", lines(rate("kafka_server_kafkaserver_linux_disk_write_bytes"), name="written"),
           lines(rate("kafka_server_kafkaserver_linux_disk_read_bytes"), name="read")),
-    graph("Event loop busy", "The share of one core that the thread which handles requests uses. Near 100 %, add brokers.", "percentunit",
-          lines(rate("millrace_broker_loop_cpu_seconds_total"))),
+    graph("Event loop busy", "The share of the time in which the thread that handles requests is busy, and in which it has a CPU. By "
+          "default, pools scale up above 70 % busy.", "percentunit", lines(rate("millrace_broker_loop_cpu_seconds_total"), name="CPU"),
+          lines(rate("millrace_broker_loop_busy_seconds_total"), name="busy")),
     graph("Longest turn of the event loop", "The longest time in the last minute during which a broker handled no other request.", "s",
           lines('millrace_broker_loop_longest_turn_seconds{@,window="60s"}')),
     graph("Connections", "The open connections of each broker, on all listeners.", "short",

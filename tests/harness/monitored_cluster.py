@@ -12,9 +12,10 @@ from harness.waiting import eventually, holds_within
 SECONDS = 120
 # These depend on the machine that runs the test.
 MAY_HOLD = {"MillraceDiskFilling", "MillraceCoordinatorSlowDisk", "MillraceBrokerBusy"}
-# The series of these alerts exist only while a segment is damaged, a resource is not ready or a certificate is in use. broker_damage.py,
-# operator_access.py and unit tests check them.
-WITHOUT_SERIES = {"MillraceSegmentDamaged", "MillraceResourceNotReady", "MillraceCertificateExpiring", "MillraceCertificateExpiresToday"}
+# The series of these alerts exist only while a segment is damaged, a resource is not ready or blocked, or a certificate is in use.
+# broker_damage.py, operator_access.py and unit tests check them.
+WITHOUT_SERIES = {"MillraceSegmentDamaged", "MillraceResourceNotReady", "MillraceCertificateExpiring", "MillraceCertificateExpiresToday",
+                  "MillraceVolumeCannotGrow", "MillracePoolCannotScale"}
 # The quickstart has no cluster link. link_views.py checks the expressions that have this prefix.
 OF_LINKS = "millrace_broker_link_"
 # Nor has it a bucket. tier_views.py checks the expressions that match this.

@@ -342,6 +342,22 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.resource_name }} is not ready."
+  - alert: MillraceVolumeCannotGrow
+    expr: |-
+      max by (namespace, resource_name) (label_replace(
+        millrace_operator_capacity_blocked{millrace_role="operator",what="volume"}, "namespace", "$1", "resource_namespace", "(.+)")) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "A volume of the BrokerPool {{ $labels.namespace }}/{{ $labels.resource_name }} cannot grow."
+  - alert: MillracePoolCannotScale
+    expr: |-
+      max by (namespace, resource_name) (label_replace(
+        millrace_operator_capacity_blocked{millrace_role="operator",what="brokers"}, "namespace", "$1", "resource_namespace", "(.+)")) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "The BrokerPool {{ $labels.namespace }}/{{ $labels.resource_name }} cannot scale."
   - alert: MillraceCertificateExpiring
     expr: |-
       min by (namespace, kind, resource_name, certificate) (label_replace(

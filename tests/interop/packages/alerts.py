@@ -19,6 +19,7 @@ DESIRED, SERVING, LISTED, NOT_READY, EXPIRY = ("millrace_operator_" + name for n
 TIER_LAG, READ_ERRORS = "millrace_broker_tier_max_lag_segments", "kafka_server_brokertopicmetrics_remotefetcherrors_total"
 AGE, AGE_UNKNOWN, INTERVAL = ("millrace_backup_" + name for name in ("age_seconds", "age_unknown", "interval_seconds"))
 LATE, REQUESTS = "millrace_broker_link_topic_late_records", "millrace_registry_requests_total"
+BLOCKED = "millrace_operator_capacity_blocked"
 DAY = 86400
 # Alert: (role, {metric: healthy value}, {metric: faulty value}). "0+5" starts at 0 and grows by 5 a minute.
 CASES = {
@@ -44,6 +45,8 @@ CASES = {
     "BackupTooOld": ("broker", {AGE: 900, AGE_UNKNOWN: 0, INTERVAL: 600}, {AGE: 901}),
     "OperatorWithoutLeader": ("operator", {"millrace_operator_leading": 1, LISTED: 1}, {"millrace_operator_leading": 0}),
     "ResourceNotReady": ("operator", {NOT_READY: "_"}, {NOT_READY: 1}),
+    "VolumeCannotGrow": ("operator", {BLOCKED: "_"}, {BLOCKED: 1}),
+    "PoolCannotScale": ("operator", {BLOCKED: "_"}, {BLOCKED: 1}),
     **{alert: ("broker", {metric: healthy}, {metric: faulty}) for alert, metric, healthy, faulty in (
         ("ControllerCount", "kafka_controller_kafkacontroller_activecontrollercount", 1, 0),
         ("OfflinePartitions", "kafka_controller_kafkacontroller_offlinepartitionscount", 0, 1),
@@ -90,6 +93,7 @@ IMPLIED = {"NodesMissing": 4, "CertificateExpiring": 2}
 
 def labels_of(alert, metric):
     kind = {"ClusterDown": 'kind="KafkaCluster"', "EnsembleDown": 'kind="CoordinatorEnsemble"',
+            "VolumeCannotGrow": 'what="volume"', "PoolCannotScale": 'what="brokers"',
             "RegistryDown": 'kind="Registry"'}.get(alert, LABELS.get(metric, ""))
     return f'resource_name="{alert}",watched_namespace="{alert}",{kind}' if metric.startswith("millrace_operator_") else kind
 

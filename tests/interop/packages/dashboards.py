@@ -161,6 +161,18 @@ def backup():
                                       query(find_panel("brokers", "Progress of restores", "timeseries"), {'{restore="1"}': 0.25})])
 
 
+def load():
+    """The fullest disk counts, and a broker that does not know its free space has no fill."""
+    inputs = {series(f"millrace_broker_log_directory_{metric}_bytes", number, f'directory="{path}"'): f"{value}+0x40"
+              for metric, number, path, value in (("size", 0, "a", 3), ("usable", 0, "a", 1), ("size", 0, "b", 10), ("usable", 0, "b", 90),
+                                                  ("size", 1, "a", 5))}
+    inputs |= {series("millrace_broker_hot_partition_bytes_per_second", number % 3, f'topic="t",partition="{number}"'): f"{number}+0x40"
+               for number in range(15)}
+    hottest = {f'{{topic="t",partition="{number}",pod="p{number % 3}"}}': number for number in range(5, 15)}
+    return test_of("load", inputs, [query(find_panel("brokers", "Fill of the fullest disk", "timeseries"), {'{pod="p0"}': 0.75}),
+                                    query(find_panel("brokers", "Hottest partitions", "timeseries"), hottest)])
+
+
 def main():
     for name, board in BOARDS.items():
         for panel in board["panels"]:
@@ -168,7 +180,7 @@ def main():
             assert panel["type"] != "stat" or colour_of(panel, None) == "red", f"{name}: {panel['title']} is not red without data"
     with tempfile.TemporaryDirectory(prefix="dashboards-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [bursts(), types(), links(), bucket(), backup(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
+        groups = [bursts(), types(), links(), bucket(), backup(), load(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
         tests.write_text(json.dumps({"evaluation_interval": "15s", "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"dashboards: right in {len(SCENARIOS)} scenarios")
