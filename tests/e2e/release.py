@@ -49,6 +49,15 @@ class Release:
         self.space.kubectl("delete", "pod", *before)
         self.wait_for_successor(before)
 
+    def kill(self):
+        """The operator gets SIGKILL, so its Lease has to expire. Its pod is then replaced, to avoid the kubelet's growing back-off."""
+        before = self.pods()
+        for pod in before.values():
+            container = pod["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
+            self.testbed.on_machine(pod["spec"]["nodeName"], "ctr", "--namespace", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", container)
+        self.space.kubectl("delete", "pod", *before)
+        self.wait_for_successor(before)
+
     def test(self):
         self.helm("test")
 

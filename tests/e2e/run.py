@@ -10,6 +10,7 @@ import shutil
 import signal
 import sys
 
+from balance import Balance
 from gitops import GitOps
 from harness.manifests.strimzi_files import import_files
 from links import Links
@@ -47,6 +48,7 @@ def all_parts(testbed):
              "chart": [("install", release.install), ("rights", release.check_rights), ("helm-test", release.test),
                        ("ip-family", testbed.check_ip_family)],
              "machines": Machines(testbed).steps(),
+             "balance": Balance(testbed, release).steps(),
              "production": Production(testbed, release).steps(),
              "import": [("strimzi", lambda: check_import(testbed))],
              "from-strimzi": StrimziTakeOver(testbed).steps(),

@@ -80,7 +80,7 @@ class Testbed:
         return self.ip_family
 
     def on_machine(self, machine, *words):
-        run("bash", "-c", f'. {CLUSTER}/lib.sh; in_node "$@"', "bash", machine.removeprefix("node"), *words)
+        return run("bash", "-c", f'. {CLUSTER}/lib.sh; in_node "$@"', "bash", machine.removeprefix("node"), *words).stdout
 
     def switch_off(self, machine):
         run(CLUSTER / "down.sh", machine)
