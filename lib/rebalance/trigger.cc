@@ -75,7 +75,8 @@ Restrictions all_resting(const Snapshot& snapshot, const Policy& policy) {
 
 // A full disk needs no measured load and no budget.
 std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& policy,
-                                       const BrokerFigures& brokers, bool may_plan) {
+                                       const BrokerFigures& brokers, const std::string& obstacle,
+                                       Instant now, Instant& next_plan) {
     const auto is_full = [&snapshot](const auto& one) {
         const Broker* broker = find_value(snapshot.brokers, one.first);
         return one.second.fill > kFillMark && broker != nullptr &&
@@ -88,7 +89,10 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& p
     BalanceDecision decision{
         {"DiskFull", fmt::format("the disks of broker {} are {:.0f} % full", full->first,
                                  100 * full->second.fill.value_or(0))}};
-    if (may_plan) {
+    if (!obstacle.empty()) {
+        decision.verdict.message += "; waiting for " + obstacle;
+    } else if (now >= next_plan) {
+        next_plan = now + policy.patience;
         Restrictions allowed = all_resting(snapshot, policy);
         if (const auto found = plan(snapshot, Mode::full, {}, allowed); found && found->bytes > 0) {
             decision.run = std::move(allowed);
@@ -103,10 +107,7 @@ Restrictions restrictions_at(const Snapshot& snapshot, const Policy& policy, Ins
     Restrictions allowed{policy.excluded_topics};
     allowed.resting = known < policy.hour() ? key_set(snapshot.partitions) : key_set(memory.moved);
     if (policy.bytes_per_day) {
-        std::int64_t left = *policy.bytes_per_day;
-        if (known < policy.day()) {
-            left = std::llround(static_cast<double>(left) * (1.0 * known / policy.day()));
-        }
+        std::int64_t left = known < policy.day() ? 0 : *policy.bytes_per_day;
         for (const auto& [ended, bytes] : memory.copied) {
             left -= std::min(left, bytes);
         }
@@ -142,7 +143,8 @@ BalanceDecision weigh_run(const Snapshot& snapshot, const Policy& policy, const 
     }
     if (helps(found)) {
         return {allowed.resting.empty() || found->bytes > allowed.bytes_max.value_or(INT64_MAX)
-                    ? Verdict{"BudgetSpent", skew.worst + "; the day's budget allows no remedy"}
+                    ? Verdict{"BudgetSpent",
+                              skew.worst + "; the last day's budget is spent or not known"}
                     : Verdict{"Resting", skew.worst + "; partitions rest between two moves"}};
     }
     if (found && !found->too_hot.empty()) {
@@ -198,11 +200,8 @@ BalanceDecision decide_balance(const Snapshot& snapshot, const Policy& policy,
     memory.uneven.note(!skew.worst.empty(), now);
     memory.changing.note(doubt.empty() && is_changing(snapshot, policy), now);
 
-    const bool may_relieve = obstacles.to_all.empty() && now >= memory.next_relief;
-    const std::optional<BalanceDecision> relief = relieve(snapshot, policy, brokers, may_relieve);
-    if (relief && may_relieve) {
-        memory.next_relief = now + policy.patience;
-    }
+    const auto relief =
+        relieve(snapshot, policy, brokers, obstacles.to_all, now, memory.next_relief);
     if (relief && relief->run) {
         return *relief;
     }

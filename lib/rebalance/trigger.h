@@ -6,8 +6,8 @@
 namespace millrace::rebalance {
 
 struct BalanceMemory {
-    // The runs since then are known. All partitions count as moved at that time, and the budget of
-    // the day before as evenly spent. The first decision sets it, unless the caller has.
+    // The runs since then are known. All partitions count as moved at that time, and a whole budget
+    // as spent. The first decision sets it, unless the caller has.
     std::optional<Instant> known_since{};
     std::map<kafka::TopicPartition, Instant> moved{};  // in the last hour
     std::map<Instant, std::int64_t> copied{};          // bytes, in the last day
