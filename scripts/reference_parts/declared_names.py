@@ -9,13 +9,13 @@ from reference_parts.inputs import sources
 
 # The operator has no list of its reasons. So every CamelCase string in these folders counts as a condition, a reason or a phase,
 # unless it is a kind, a value of a spec field, or one of OTHER_WORDS.
-REPORTING_FOLDERS = ("operator/reconcile", "operator/server", "operator/state", "operator/pki", "operator/clients")
+REPORTING_FOLDERS = ("operator/reconcile", "operator/server", "operator/state", "operator/pki", "operator/clients", "lib/rebalance")
 OTHER_WORDS = set("""
     ConfigMap CustomResourceDefinition Namespace NetworkPolicy PersistentVolumeClaim Pod PodDisruptionBudget Secret Service
     ClusterIP LoadBalancer NodePort True False Established Failed Succeeded
     ContainersReady FileSystemResizePending PodResizePending PodScheduled ReadinessGatesNotReady
-    Node PersistentVolume In NotIn Exists Gt Lt NodeStatusUnknown Resizing Infeasible ControllerResizeError NodeResizeError
-    Bound Claim Ingress Initialized Open Route VolumeSnapshot
+    Node PersistentVolume In NotIn Exists Gt Lt NodeStatusUnknown Infeasible ControllerResizeError NodeResizeError
+    Bound Claim Ingress Initialized Open Route VolumeSnapshot Measured Estimated Unknown SpaceUnknown Growing
     Any Deny Literal Prefixed Mon Tue Wed Thu Fri Sat Sun The
 """.split())
 CAMEL_CASE = r"[A-Z][a-z]+[A-Za-z]*"

@@ -202,10 +202,7 @@ void report_refused_growth(const ClusterInput& input, const std::vector<Refusal>
         const PoolAdvice* advice = advice_for(input, input.pools.at(i));
         api::BrokerPoolStatus& status = plan.pools[i].second;
         for (const Refusal& refusal : refusals) {
-            const auto is_named = [&refusal](const auto& claim) {
-                return refusal.message.contains("/" + claim.first + " ");
-            };
-            if (advice != nullptr && std::ranges::any_of(advice->grown, is_named)) {
+            if (advice != nullptr && advice->grown.contains(refusal.object)) {
                 stamp(status.conditions,
                       condition(kGrowthBlocked, true, kCannotExpand, refusal.message),
                       status.observed_generation, input.environment.now);

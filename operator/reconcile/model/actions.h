@@ -64,9 +64,10 @@ using Action =
 
 // The API would not do what was asked, or the ensemble. It is asked again in later passes.
 struct Refusal {
-    std::string node;     // as in the action; empty: none
-    std::string reason;   // UpperCamelCase
-    std::string message;  // names the object, and has the API's own sentence
+    std::string node;      // as in the action; empty: none
+    std::string reason;    // UpperCamelCase
+    std::string message;   // names the object, and has the API's own sentence
+    std::string object{};  // the name of the node's object that could not be applied
 };
 
 }  // namespace millrace::kube_operator::reconcile

@@ -1,0 +1,204 @@
+#include "operator/reconcile/cluster/capacity.h"
+
+#include "operator/reconcile/cluster/adviser.h"
+#include "operator/reconcile/cluster/balancing.h"
+#include "tests/unit/operator/reconcile/cluster.h"
+
+namespace millrace::kube_operator::reconcile::capacity_test {
+namespace {
+
+using namespace cluster_fixture;
+using Names = std::vector<std::string>;
+constexpr std::int64_t kMi = 1 << 20;
+constexpr const char* kClaim = "demo-brokers-0-data";
+
+// One pass, whose statuses are stored.
+ClusterPlan pass(ClusterInput& input, const std::vector<Refusal>& refusals = {}) {
+    recall_replicas(input);
+    ClusterPlan plan = plan_cluster(input);
+    report_refusals(input, refusals, plan);
+    input.cluster.status = plan.status;
+    input.pools[0].status = plan.pools[0].second;
+    return plan;
+}
+
+// Four brokers, whose pool has just got autoscale and the default of replicas.
+ClusterInput running() {
+    ClusterInput input = settled(fresh(4), 0);
+    input.reports[0].cluster_id = "id";
+    input.risks.emplace();
+    for (const PodView& pod : input.pods) {
+        input.known.claims[pod.name + "-data"] = {
+            .pool = "brokers", .node_id = pod.node_id, .size = "1Gi", .capacity = "1Gi"};
+    }
+    pass(input);
+    api::BrokerPoolSpec& spec = input.pools[0].spec;
+    spec.replicas = 1;
+    spec.replicas_min = 1;
+    spec.replicas_max = 6;
+    pass(input);
+    return input;
+}
+
+std::string reason_of(const auto& resource, std::string_view type) {
+    const api::Condition* found = api::find_condition(resource.status.conditions, type);
+    return found == nullptr ? "" : found->reason;
+}
+
+resources::Node first_broker(const ClusterInput& input) {
+    return wanted_brokers(input, "zoo:2181/default-demo")[0].nodes[0];
+}
+
+Names deleted(const ClusterPlan& plan) {
+    Names names;
+    for (const Action& action : plan.actions) {
+        if (const auto* object = std::get_if<DeleteObject>(&action)) {
+            names.push_back(object->name);
+        }
+    }
+    return names;
+}
+
+api::Rebalance run_of(const std::string& name, const std::string& phase) {
+    return {.metadata = {.name = name, .annotations = {{resources::kAnnotationBalanceRun, "true"}}},
+            .status = {.phase = phase}};
+}
+
+}  // namespace
+
+TEST_CASE("autoscale without a status counts the brokers, or else the claims with data") {
+    ClusterInput input = running();
+    api::BrokerPoolStatus& status = input.pools[0].status;
+    REQUIRE(status.autoscaled_replicas == 4);
+    REQUIRE(status.draining.empty());
+    status = {};
+    input.nodes.clear();
+    input.pods.clear();
+    input.known.claims[kClaim].is_drained = true;
+    pass(input);
+    REQUIRE(status.node_ids == NodeIds{1, 2, 3});
+    REQUIRE(status.drained_claims == Names{kClaim});
+}
+
+TEST_CASE("a step is stored before it is taken, and a blocked drain undoes it") {
+    ClusterInput input = running();
+    const api::BrokerPoolStatus& status = input.pools[0].status;
+    input.advice.pools["u1"] = {.brokers = 4, .replicas = 3};
+    pass(input);
+    REQUIRE(status.autoscaled_replicas == 3);
+    REQUIRE(status.draining.empty());
+    pass(input);
+    REQUIRE(status.draining == NodeIds{3});
+    input.risks.reset();
+    pass(input);
+    pass(input);
+    REQUIRE(status.draining.empty());
+    REQUIRE(status.autoscaled_replicas == 4);
+    REQUIRE(reason_of(input.pools[0], kScalingBlocked) == "DrainBlocked");
+}
+
+TEST_CASE("no broker is removed on advice that is missing or outdated") {
+    for (const PoolAdvice& advice : {PoolAdvice{0, 4}, PoolAdvice{0, 5, 3}, PoolAdvice{7, 4, 3}}) {
+        ClusterInput input = running();
+        input.advice.pools["u1"] = advice;
+        pass(input);
+        REQUIRE(input.pools[0].status.autoscaled_replicas == 4);
+    }
+}
+
+TEST_CASE("steps and runs wait for a rollout, a stop, a restore and a missing broker") {
+    const std::map<std::string, void (*)(ClusterInput&)> troubles{
+        {"the rollout to end", [](auto& in) { in.pods[1].settings_hash = "old"; }},
+        {"the cluster to start", [](auto& in) { in.cluster.spec.stopped = true; }},
+        {"the restore to end",
+         [](auto& in) { in.cluster.status.restore.phase = api::RestorePhase::copying; }},
+        {"demo-brokers-2 to serve", [](auto& in) { in.pods[2].ready = false; }}};
+    for (const auto& [awaited, cause] : troubles) {
+        ClusterInput input = running();
+        input.cluster.spec.balancing.mode = "Auto";
+        input.advice = {api::Condition{.reason = "Uneven"}, "run", {}, {{"u1", {0, 4, 3}}}};
+        REQUIRE(count_applies(plan_cluster(input), "Rebalance") == 1);
+        cause(input);
+        const ClusterPlan plan = pass(input);
+        REQUIRE(count_applies(plan, "Rebalance") == 0);
+        REQUIRE(input.pools[0].status.autoscaled_replicas == 4);
+        REQUIRE(api::find_condition(plan.status.conditions, kBalanced)->message ==
+                "waiting for " + awaited);
+    }
+}
+
+TEST_CASE("an unschedulable pod undoes the step, whichever ID it has, for an hour") {
+    ClusterInput input = running();
+    api::BrokerPoolStatus& status = input.pools[0].status;
+    status.scaling_from = 3;
+    input.pods[1].ready = false;
+    input.pods[1].waiting_reason = "Unschedulable";
+    input.nodes[1].status.served_hash.clear();
+    pass(input);
+    REQUIRE(status.autoscaled_replicas == 4);
+    input.environment.now.millis += 600'000;
+    pass(input);
+    pass(input);
+    REQUIRE(status.draining == NodeIds{1});
+    input.pods.erase(input.pods.begin() + 1);
+    input.nodes.erase(input.nodes.begin() + 1);
+    input.advice.pools["u1"] = {.brokers = 3, .replicas = 4};
+    pass(input);
+    REQUIRE(status.autoscaled_replicas == 3);
+    input.environment.now.millis += 3'600'000;
+    pass(input);
+    REQUIRE(status.autoscaled_replicas == 4);
+}
+
+TEST_CASE("a grown claim keeps its size, warns of nothing, and hands it to its replacement") {
+    ClusterInput input = running();
+    input.pools[0].spec.storage.grow_limit = "2Gi";
+    input.advice.pools["u1"].grown[kClaim] = 1280 * kMi;
+    REQUIRE(first_broker(input).storage.size == "1280Mi");
+    pass(input, {{"demo-brokers-0", "ActionFailed", "forbidden", kClaim}});
+    REQUIRE(reason_of(input.pools[0], kGrowthBlocked) == kCannotExpand);
+    input.known.claims[kClaim].size = "1280Mi";
+    input.advice.pools["u1"] = {};
+    REQUIRE(pass(input).status.rollout.phase == "Idle");
+    REQUIRE(reason_of(input.pools[0], kGrowthBlocked).empty());
+    REQUIRE(reason_of(input.pools[0], "Warning").empty());
+    input.known.claims.erase(kClaim);
+    pass(input);
+    REQUIRE(first_broker(input).storage.size == "1280Mi");
+}
+
+TEST_CASE("a further volume grows by its own fill, even while the load is unknown") {
+    ClusterInput input = running();
+    input.pools[0].spec.storage.grow_limit = "1200Mi";
+    input.pools[0].spec.volumes = {{.id = 1, .size = "1Gi"}};
+    input.known.claims["demo-brokers-0-data-1"] = {
+        .pool = "brokers", .size = "1Gi", .volume_id = 1};
+    rebalance::Snapshot snapshot;
+    rebalance::Directories& directories = snapshot.brokers[0].directories;
+    directories["/a/kafka"].space = {900 * kMi, 0, 1000 * kMi};
+    directories["/b/kafka-1"].space = {200 * kMi, 0, 1000 * kMi};
+    input.advice = Adviser().advise(input, snapshot, {});
+    REQUIRE(first_broker(input).storage.size == "1Gi");
+    REQUIRE(first_broker(input).volumes[0].claim.size == "1200Mi");
+    pass(input);
+    REQUIRE_FALSE(input.pools[0].status.recommended_replicas);
+    REQUIRE(input.pools[0].status.recommendation.starts_with("LoadUnknown"));
+}
+
+TEST_CASE("old runs and needless proposals are deleted, and mode Off cancels a run") {
+    ClusterInput input = running();
+    input.cluster.spec.balancing.mode = "Propose";
+    input.rebalances = {run_of("1", "Completed"), run_of("2", "Completed"),
+                        run_of("3", "Completed"), run_of("4", "Proposed")};
+    REQUIRE(deleted(pass(input)) == Names{"1"});
+    REQUIRE(reason_of(input.cluster, kBalanced) == "Proposed");
+    input.advice.balance = {.reason = "Even"};
+    REQUIRE(deleted(pass(input)) == Names{"1", "4"});
+    input.rebalances = {run_of("4", "Executing")};
+    REQUIRE(deleted(pass(input)).empty());
+    input.cluster.spec.balancing.mode = "Off";
+    REQUIRE(deleted(pass(input)) == Names{"4"});
+    REQUIRE(reason_of(input.cluster, kBalanced).empty());
+}
+
+}  // namespace millrace::kube_operator::reconcile::capacity_test
