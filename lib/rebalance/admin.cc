@@ -243,10 +243,7 @@ void observe_load(kafka::ClusterClient& client, Snapshot snapshot,
             then(std::move(*held));
         });
     for (const auto& [id, broker] : held->brokers) {
-        // The request names no topics, so the answer lists no logs.
-        sequence->add(admin::make_call<kafka::BrokerLoad>(
-                          kafka::BrokerId(id), kafka::DescribeLogDirsRequest{.with_load = true},
-                          &kafka::DescribeLogDirsResponse::load),
+        sequence->add(admin::describe_load(kafka::BrokerId(id)),
                       [loads, id](const auto& load) -> Status {
                           (*loads)[id] = TRY(with_context(fmt::format("broker {}", id), load));
                           return {};

@@ -125,6 +125,12 @@ Call<LogDirectories> describe_log_dirs(BrokerId broker, const std::optional<Part
     return make_call<LogDirectories>(broker, std::move(request), read);
 }
 
+// The request names no topics, so the answer lists no logs.
+Call<BrokerLoad> describe_load(BrokerId broker) {
+    return make_call<BrokerLoad>(broker, DescribeLogDirsRequest{.with_load = true},
+                                 &DescribeLogDirsResponse::load);
+}
+
 Call<Each<TopicPartition>> move_logs(BrokerId broker,
                                      const std::map<TopicPartition, std::string>& paths) {
     using Directory = AlterReplicaLogDirsRequest::LogDir;

@@ -49,6 +49,8 @@ using LogDirectories = Each<std::string, LogDirectory>;
 Call<LogDirectories> describe_log_dirs(BrokerId broker,
                                        const std::optional<Partitions>& partitions = {},
                                        bool with_bucket = false);
+// Its window is 0 if the broker measures nothing.
+Call<BrokerLoad> describe_load(BrokerId broker);
 Call<Each<TopicPartition>> move_logs(BrokerId broker,
                                      const std::map<TopicPartition, std::string>& paths);
 
