@@ -17,6 +17,14 @@ constexpr events::Kind kControllerResigned{"controller_resigned", "controller"};
 constexpr events::Kind kTopicVanished{"topic_vanished", "controller", LogLevel::warning,
                                       events::Weight::loss};
 
+std::int32_t latest_controller_epoch(const TopicView& view) {
+    std::int32_t latest = 0;
+    for (const auto& [number, state] : view.states) {
+        latest = std::max(latest, state.controller_epoch);
+    }
+    return latest;
+}
+
 }  // namespace
 
 Controller::Controller(ControllerOptions options, Random& random)
@@ -277,9 +285,9 @@ void Controller::resign(std::string why) {
     }
 }
 
-// The epoch check of a write has failed: somebody else has been elected.
-void Controller::moved() {
-    resign("a write under its controller epoch has failed");
+// Another broker seems to have been elected.
+void Controller::moved(std::string why) {
+    resign(std::move(why));
     x_controller_id = -1;
     x_context.effects.emplace_back(ReadController{});
 }
@@ -302,7 +310,7 @@ ControlEffects Controller::written(WriteTicket ticket, zk::ErrorCode error,
     const bool fenced = error != zk::ErrorCode::ok && !results.empty() &&
                         results.front().error == zk::ErrorCode::bad_version;
     if (fenced && !election && !any) {
-        moved();
+        moved("a write under its controller epoch has failed");
         return finish();
     }
     if (error != zk::ErrorCode::session_expired) {
@@ -331,7 +339,7 @@ void Controller::write_finished(const Pending& write, zk::ErrorCode error) {
     } else if (const auto* levels = std::get_if<PendingLevels>(&write)) {
         x_features.finished(*levels, error);
         if (error != zk::ErrorCode::ok) {
-            moved();
+            moved("the write of the feature levels has failed");
         }
     } else if (std::holds_alternative<PendingStepDown>(write) &&
                (error == zk::ErrorCode::ok || error == zk::ErrorCode::connection_loss)) {
@@ -372,6 +380,12 @@ ControlEffects Controller::topic_read(const std::string& topic,
         return finish();
     }
     x_context.topic_reads.erase(topic);
+    // Each later epoch counts once, so that a znode with a wrong one cannot cause elections for ever.
+    if (view && latest_controller_epoch(*view) > std::max(x_context.epoch, x_successor_epoch)) {
+        x_successor_epoch = latest_controller_epoch(*view);
+        moved(fmt::format("the controller of epoch {} has changed {}", x_successor_epoch, topic));
+        return finish();
+    }
     if (view) {
         const ClusterState::Taken taken = x_context.state.take(topic, *view);
         // Written by this controller, and the answer was lost: nobody has been told. One that loads tells all when it is done.

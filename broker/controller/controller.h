@@ -133,12 +133,13 @@ class Controller {
     void activate();
     void resign(std::string why);
     void forget_topic(const std::string& name);
-    void moved();
+    void moved(std::string why);
     void step_down(const ControllerView& view);
     void write_finished(const Pending& write, zk::ErrorCode error);
 
     std::int32_t x_controller_id = -1;
     std::int32_t x_last_controller_id = -1;  // stays while there is none
+    std::int32_t x_successor_epoch = 0;      // the latest one for which this broker has resigned
     bool x_topics_read = false;
     bool x_is_step_due = false;
 

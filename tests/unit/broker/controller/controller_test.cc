@@ -229,6 +229,22 @@ TEST_CASE("a deposed controller writes nothing and sends nothing more") {
     }
 }
 
+TEST_CASE("a controller resigns when it reads the state of a successor, but once for each epoch") {
+    Cluster cluster;
+    Host& one = cluster.start(1);
+    cluster.create("orders", kOrders);
+    cluster.run();
+    TopicView view;
+    view.states[0] = cluster.zk.state("orders", 0).value();
+    view.states[0].controller_epoch = 7;
+    one.take(one.controller.topic_read("other", view));
+    REQUIRE_FALSE(one.controller.is_active());
+    REQUIRE(one.reported("the controller of epoch 7 has changed other") == 1);
+    cluster.run();
+    one.take(one.controller.topic_read("other", view));
+    REQUIRE(one.controller.is_active());
+}
+
 TEST_CASE("producer ids are given in blocks of a thousand, each once") {
     Cluster cluster;
     Host& one = cluster.start(1);
