@@ -85,6 +85,50 @@ std::optional<Throttle> throttle_of(const Snapshot& snapshot, const std::vector<
                : std::optional(std::move(throttle));
 }
 
+// The most bytes a second that new records take of one broker's throttle. Replicas that are in sync
+// are not held back, but they count against it for as long as it is set.
+std::int64_t throttled_inflow(const Snapshot& snapshot, const std::vector<Move>& moves) {
+    std::map<std::int32_t, std::int64_t> sent;
+    std::map<std::int32_t, std::int64_t> fetched;
+    std::int64_t most = 0;
+    for (const Move& move : moves) {
+        const Partition* partition = find_partition(snapshot, move);
+        const BrokerIds added = added_by(move);
+        if (partition == nullptr || added.empty()) {
+            continue;
+        }
+        const std::int64_t followers = std::ssize(move.from) + std::ssize(added) - 1;
+        most = std::max(most, sent[partition->leader] += partition->bytes_in * followers);
+        for (const std::int32_t id : added) {
+            most = std::max(most, fetched[id] += partition->bytes_in);
+        }
+    }
+    return most;
+}
+
+// Whether a replica on a running broker is out of sync, although its partition is not being moved.
+bool others_lag(const Snapshot& snapshot) {
+    return std::ranges::any_of(snapshot.partitions, [&snapshot](const auto& entry) {
+        const Partition& one = entry.second;
+        return !one.is_reassigning && std::ranges::any_of(one.replicas, [&](std::int32_t id) {
+            return !contains(one.isr, id) && snapshot.brokers.contains(id);
+        });
+    });
+}
+
+// The rate changes by factors of two, so that the noise of a measurement seldom changes a setting.
+std::int64_t adapted_rate(const Snapshot& snapshot, std::int64_t usual, std::int64_t inflow,
+                          std::int64_t set) {
+    if (!snapshot.has_traffic) {
+        return std::max(usual, set);
+    }
+    std::int64_t rate = others_lag(snapshot) ? std::max<std::int64_t>(usual / 4, 1) : usual;
+    while (rate - inflow < (rate < set ? inflow : inflow / 2) && rate < INT64_MAX / 2) {
+        rate *= 2;
+    }
+    return rate;
+}
+
 std::int64_t bytes_left(const Move& move, const Partition& partition) {
     std::int64_t left = 0;
     for (const std::int32_t id : added_by(move)) {
@@ -208,9 +252,20 @@ Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const L
     }
     if (step.done == moves.size()) {
         step.changes = stop(snapshot, moves, limits.throttle > 0 || throttle_set > 0);
-    } else if (limits.throttle != throttle_set) {
+        return step;
+    }
+    const std::int64_t inflow = throttled_inflow(snapshot, moves);
+    const std::int64_t rate = limits.adapts && limits.throttle > 0
+                                  ? adapted_rate(snapshot, limits.throttle, inflow, throttle_set)
+                                  : limits.throttle;
+    if (rate > 0 && rate <= inflow) {
+        step.warning = fmt::format(
+            "the moves may never end, because new records take {}/s of a throttle of {}/s: raise it",
+            bytes_text(inflow), bytes_text(rate));
+    }
+    if (rate != throttle_set) {
         // A step of its own: brokers learn of the throttle before anything is copied.
-        if (std::optional<Throttle> throttle = throttle_of(snapshot, moves, limits.throttle)) {
+        if (std::optional<Throttle> throttle = throttle_of(snapshot, moves, rate)) {
             step.changes = {.throttle = std::move(throttle)};
         }
     }
@@ -218,9 +273,10 @@ Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const L
 }
 
 std::string progress_text(const Step& step, std::size_t moves) {
-    return fmt::format("{}/{} moves done, {} left{}{}", step.done, moves,
+    return fmt::format("{}/{} moves done, {} left{}{}{}{}", step.done, moves,
                        bytes_text(step.bytes_left),
-                       step.waiting_for.empty() ? "" : "; waiting for ", step.waiting_for);
+                       step.waiting_for.empty() ? "" : "; waiting for ", step.waiting_for,
+                       step.warning.empty() ? "" : "; ", step.warning);
 }
 
 Changes stop(const Snapshot& snapshot, const std::vector<Move>& moves, bool is_throttled) {

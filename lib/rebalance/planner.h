@@ -57,6 +57,8 @@ struct Plan {
     std::int64_t bytes = 0;         // to copy between brokers
     // Each of these alone has a higher rate than a balanced broker may have.
     std::vector<kafka::TopicPartition> too_hot{};
+    // "measured", "estimated from offsets" or "unknown", and after a colon what is missing.
+    std::string load{};
 };
 
 // The figures as they are, at a small part of the cost of a plan.

@@ -17,24 +17,37 @@ std::int64_t paused_at(const Space& space) {
 }
 
 // A broker puts a new replica into the directory with the fewest logs that is not short of space.
-auto& chosen_by_broker(auto& spaces) {
-    return *std::ranges::min_element(spaces, {}, [](const Space& space) {
+std::size_t chosen_by_broker(const std::vector<Space>& spaces) {
+    const auto chosen = std::ranges::min_element(spaces, {}, [](const Space& space) {
         return std::pair(space.free_bytes < paused_at(space), space.log_count);
     });
+    return static_cast<std::size_t>(chosen - spaces.begin());
+}
+
+double counted_size(const Space& space) {
+    return space.capacity() + std::clamp(static_cast<double>(space.total_bytes) - space.capacity(),
+                                         0.0, kOtherBytesMax);
 }
 
 }  // namespace
 
 double room_in(const Space& space) {
-    const double other_bytes =
-        std::clamp(static_cast<double>(space.total_bytes) - space.capacity(), 0.0, kOtherBytesMax);
     return static_cast<double>(space.free_bytes) -
-           std::max(kKeptFreeShare * (space.capacity() + other_bytes),
-                    static_cast<double>(paused_at(space)));
+           std::max(kKeptFreeShare * counted_size(space), static_cast<double>(paused_at(space)));
 }
 
 double room_in(const Directory& directory) {
     return directory.space ? room_in(*directory.space) : HUGE_VAL;
+}
+
+std::optional<double> fill_with(const std::vector<Space>& spaces, double added_bytes) {
+    double size = 0;
+    double free = -added_bytes;
+    for (const Space& space : spaces) {
+        size += counted_size(space);
+        free += static_cast<double>(space.free_bytes);
+    }
+    return size > 0 ? std::optional(std::max(0.0, 1 - free / size)) : std::nullopt;
 }
 
 bool Room::fits(double bytes) const {
@@ -42,15 +55,22 @@ bool Room::fits(double bytes) const {
     for (const Space& space : x_spaces) {
         all += room_in(space);
     }
-    return x_spaces.empty() || std::min(room_in(chosen_by_broker(x_spaces)), all) >= bytes;
+    return x_spaces.empty() ||
+           std::min(room_in(x_spaces[chosen_by_broker(x_spaces)]), all) >= bytes;
 }
 
-void Room::take(double bytes) {
+std::size_t Room::take(double bytes, std::optional<std::size_t> directory) {
+    const std::size_t chosen = directory.value_or(chosen_by_broker(x_spaces));
+    add(chosen, bytes, 1);
+    return chosen;
+}
+
+void Room::add(std::size_t directory, double bytes, int sign) {
     if (!x_spaces.empty()) {
-        Space& space = chosen_by_broker(x_spaces);
-        space.free_bytes -= std::llround(bytes);
-        space.log_bytes += std::llround(bytes);
-        ++space.log_count;
+        Space& space = x_spaces[directory];
+        space.free_bytes -= sign * std::llround(bytes);
+        space.log_bytes += sign * std::llround(bytes);
+        space.log_count += static_cast<std::size_t>(sign);
     }
 }
 

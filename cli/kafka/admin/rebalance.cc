@@ -30,7 +30,7 @@ constexpr std::array kRebalanceOptions{
     Option{"execute", "", "Execute the plan. Ctrl-C cancels the active moves."},
     Option{
         "throttle", "bytes",
-        "The replication throttle of each broker in bytes per second; 0: no limit. Default: 100000000."},
+        "The replication throttle of each broker in bytes per second; 0: no limit. Default: 100000000, adapted to the load."},
     Option{"max-moves-per-broker", "count",
            "Partitions that a broker sends or receives at once; default: 5."},
 };
@@ -93,10 +93,41 @@ Result<Task> task_of(const Options& options) {
             "--max-bytes cannot be used with --remove-brokers: all their replicas have to move");
     }
     task.limits.throttle = TRY(options.number("throttle", 0, INT64_MAX)).value_or(kDefaultThrottle);
+    task.limits.adapts = !options.has("throttle");
     task.limits.moves_per_broker =
         TRY(options.number("max-moves-per-broker", 1, rebalance::kBatchMax))
             .value_or(task.limits.moves_per_broker);
     return task;
+}
+
+void print_brokers(const rebalance::Plan& plan, const Snapshot& snapshot) {
+    constexpr std::string_view kRow = "{:<7}{:<7}{:>9}{:>9}{:>10}{:>6}{:>10}{:>10}{:>12}{:>6}\n";
+    const auto share = [](std::optional<double> value) {
+        return value ? fmt::format("{:.0f}%", *value * 100) : "-";
+    };
+    const auto rate = [&](std::int64_t bytes) {
+        return snapshot.has_traffic ? bytes_text(bytes) : "-";
+    };
+    const auto row = [&](std::int32_t id, const char* when, const rebalance::Figures& one) {
+        fmt::print(kRow, id, when, one.replicas, one.leaders, bytes_text(one.bytes),
+                   share(one.fill), rate(one.bytes_in), rate(one.bytes_out),
+                   snapshot.is_measured ? std::to_string(one.requests) : "-", share(one.busy));
+    };
+    fmt::print(kRow, "BROKER", "", "REPLICAS", "LEADERS", "DISK", "FILL", "IN/S", "OUT/S",
+               "REQUESTS/S", "LOOP");
+    for (const auto& [id, before] : plan.brokers_before) {
+        row(id, plan.moves.empty() ? "now" : "before", before);
+        if (!plan.moves.empty()) {
+            row(id, "after",
+                plan.brokers_after.contains(id) ? plan.brokers_after.at(id) : rebalance::Figures());
+        }
+    }
+    fmt::print("The load is {}\n", plan.load);
+    for (const kafka::TopicPartition& name : plan.too_hot) {
+        fmt::print(
+            "Partition {} alone has more than a broker's share of the load. Spread its records over more partitions.\n",
+            name.to_string());
+    }
 }
 
 class Rebalancer {
@@ -130,6 +161,11 @@ class Rebalancer {
             rebalance::observe(x_session.cluster(), then, x_task.evens_disks);
         });
     }
+    Snapshot with_load(Snapshot snapshot) {
+        return x_session.runner().await<Snapshot>([&](const auto& then) {
+            observe_load(x_session.cluster(), std::move(snapshot), then);
+        });
+    }
     Status apply(const rebalance::Changes& changes) {
         return x_session.runner().await<Status>(
             [&](auto then) { rebalance::apply(x_session.cluster(), changes, then); });
@@ -137,7 +173,9 @@ class Rebalancer {
 
     Result<rebalance::Plan> propose() {
         Snapshot snapshot = TRY(observe());
-        if (!x_task.evens_disks && x_task.mode != Mode::remove) {
+        if (x_task.mode == Mode::remove) {
+            snapshot = with_load(std::move(snapshot));
+        } else if (!x_task.evens_disks) {
             snapshot = x_session.runner().await<Snapshot>([&](auto then) {
                 observe_traffic(x_session.cluster(), std::move(snapshot),
                                 x_session.runner().loop().wall_now(), then);
@@ -162,12 +200,15 @@ class Rebalancer {
                        bytes_text(next_step(snapshot, plan.moves, {}, 0).bytes_left), plan.before,
                        plan.after);
         }
+        if (!x_task.evens_disks) {
+            print_brokers(plan, snapshot);
+        }
         return plan;
     }
 
     // True when the plan is complete.
     Result<bool> step(const Moves& moves) {
-        const Snapshot snapshot = TRY(observe());
+        const Snapshot snapshot = with_load(TRY(observe()));
         const rebalance::Step next = next_step(snapshot, moves, x_task.limits, x_throttle_set);
         TRY(apply(next.changes));
         x_throttle_set = next.changes.throttle ? next.changes.throttle->rate : x_throttle_set;
