@@ -14,12 +14,16 @@ add_executable(acl_bench acl_bench.cc)
 target_link_libraries(acl_bench PRIVATE millrace_flags fmt::fmt broker_acl lib_runtime PkgConfig::jemalloc)
 millrace_precompiled(acl_bench)
 target_compile_options(acl_bench PRIVATE -fPIC)
+add_executable(plan_bench plan_bench.cc)
+target_link_libraries(plan_bench PRIVATE millrace_flags fmt::fmt lib_rebalance lib_runtime PkgConfig::jemalloc)
+millrace_precompiled(plan_bench)
+target_compile_options(plan_bench PRIVATE -fPIC)
 add_executable(produce_load produce_load.cc)
 target_link_libraries(produce_load PRIVATE millrace_flags fmt::fmt lib_wire)
 add_executable(write_floor write_floor.c)
 target_compile_options(write_floor PRIVATE -O2 -Wall -Wextra $<$<BOOL:${MILLRACE_WERROR}>:-Werror>)
 target_link_libraries(write_floor PRIVATE PkgConfig::isal Threads::Threads)
-set_target_properties(zk_bench kafka_bench tree_bench acl_bench produce_load write_floor
+set_target_properties(zk_bench kafka_bench tree_bench acl_bench plan_bench produce_load write_floor
   PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 if(NOT CMAKE_CROSSCOMPILING)

@@ -51,6 +51,7 @@ BACKUP_LOSS, BACKUP_PARTITIONS, BACKUP_RATE, BACKUP_TIERED, BACKUP_IDLE = (
     f"backup, {name}" for name in ("lost records", "many partitions", "full rate", "tiered topics", "idle"))
 BACKUP_SLOW, BACKUP_LARGE, BACKUP_DEV = (f"backup, {name}" for name in ("slow topic", "large cuts", "millrace dev"))
 REGISTRY = "registry, 100,000 schemas"
+PLAN = "rebalance plan, 200,000 replicas"
 
 JAVA = "Java"  # the other system of a row with only two
 SHARE_OF_DISK = "share of what the disk can write"
@@ -240,9 +241,15 @@ def registry_verdicts(results):
     yield alone(results, "100,000 schemas: look-ups per second", REGISTRY, registry_loads.LOOK_UPS, AT_LEAST, 20_000)
 
 
+def plan_verdicts(results):
+    for name, most in (("plan, CPU s", 5), ("plan with hot keys, CPU s", 5), ("peak RSS MiB", 256), ("busiest broker to the mean", 1.1)):
+        yield alone(results, f"200,000 replicas: {name}", PLAN, name, AT_MOST, most)
+
+
 def judge(results):
     """The verdicts as dictionaries: all of --headline, and the others that the run has measured."""
-    others = everyday_verdicts, further_verdicts, tier_verdicts, backup_verdicts, registry_verdicts, command_verdicts, not_worse_verdicts
+    others = (everyday_verdicts, further_verdicts, tier_verdicts, backup_verdicts, registry_verdicts, command_verdicts, plan_verdicts,
+              not_worse_verdicts)
     measured = [verdict for verdicts in others for verdict in verdicts(results) if verdict.value is not None]
     return [dataclasses.asdict(verdict) for verdict in (*headline_verdicts(results), *measured)]
 

@@ -218,8 +218,8 @@ class Build:
 
         return Server(folder, command, 0, serves_resources)
 
-    def acl_decisions(self):
-        printed = subprocess.run([self.tests / "acl_bench"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    def figures_of(self, program):
+        printed = subprocess.run([self.tests / program], stdout=subprocess.PIPE, text=True, check=True).stdout
         return {name: float(figure) for name, figure in (line.split("\t") for line in printed.splitlines())}
 
     def rows_with_java(self):
@@ -324,7 +324,8 @@ class Bench:
     def run_pairs(self):
         build = Build(self.arguments, self.folder)
         operator_figures = functools.cache(lambda: measure_operator(self.bin))  # one run serves all pairs
-        rows = {OURS.name: build.own_rows() | {"ns of an ACL decision": build.acl_decisions, "operator, 10 clusters": operator_figures},
+        rows = {OURS.name: build.own_rows() | {"ns of an ACL decision": lambda: build.figures_of("acl_bench"),
+                                               goals.PLAN: lambda: build.figures_of("plan_bench"), "operator, 10 clusters": operator_figures},
                 BASELINE.name: self.baseline_rows() if self.arguments.baseline else {},
                 goals.JAVA: {} if self.arguments.ours else build.java_rows()}
         for title in filter(self.is_chosen, rows[OURS.name]):
