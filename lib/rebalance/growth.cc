@@ -14,7 +14,7 @@ GrowthDecision decide_growth(const Volume& volume, const Policy& policy, Instant
     constexpr double kFormattedShare = 0.85;  // a file system has at least so much of its volume
     constexpr double kMebibyte = 1 << 20;
     constexpr double kGibibyte = 1 << 30;
-    if (!is_plausible(volume.space) || volume.size <= 0) {
+    if (!is_valid_space(volume.space) || volume.size <= 0) {
         return {{"SpaceUnknown", "its size or its free space is not known"}};
     }
     const auto total = static_cast<double>(volume.space.total_bytes);

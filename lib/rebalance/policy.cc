@@ -17,7 +17,7 @@ bool is_possible(const Load& load) {
 
 }  // namespace
 
-bool is_plausible(const Space& space) {
+bool is_valid_space(const Space& space) {
     return space.total_bytes > 0 && space.log_bytes >= 0 && space.free_bytes >= 0 &&
            space.free_bytes <= space.total_bytes;
 }
@@ -31,7 +31,7 @@ std::string load_doubt(const Snapshot& snapshot) {
     }
     for (const auto& [id, broker] : snapshot.brokers) {
         if (!is_possible(broker.load) || !is_possible(broker.recent) ||
-            !std::ranges::all_of(broker.spaces, is_plausible)) {
+            !std::ranges::all_of(broker.spaces, is_valid_space)) {
             return fmt::format("broker {} reports an impossible load or disk size", id);
         }
     }

@@ -39,7 +39,7 @@ struct Streak {
 
 inline constexpr double kFillMark = 0.8;
 
-bool is_plausible(const Space& space);
+bool is_valid_space(const Space& space);
 
 // Why nothing may be concluded from the load. It is empty if the load is complete and plausible.
 std::string load_doubt(const Snapshot& snapshot);

@@ -80,7 +80,7 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& p
     const auto is_full = [&snapshot](const auto& one) {
         const Broker* broker = find_value(snapshot.brokers, one.first);
         return one.second.fill > kFillMark && broker != nullptr &&
-               std::ranges::all_of(broker->spaces, is_plausible);
+               std::ranges::all_of(broker->spaces, is_valid_space);
     };
     const auto full = std::ranges::find_if(brokers, is_full);
     if (full == brokers.end()) {
@@ -92,11 +92,14 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& p
     if (!obstacle.empty()) {
         decision.verdict.message += "; waiting for " + obstacle;
     } else if (now >= next_plan) {
-        next_plan = now + policy.patience;
         Restrictions allowed = all_resting(snapshot, policy);
-        if (const auto found = plan(snapshot, Mode::full, {}, allowed); found && found->bytes > 0) {
+        const Result<Plan> found = plan(snapshot, Mode::full, {}, allowed);
+        if (found && found->bytes > 0) {
             decision.run = std::move(allowed);
         }
+        // If a whole cluster has no room, asking again soon finds none either.
+        const bool is_futile = found && !decision.run && snapshot.load_problem.empty();
+        next_plan = now + (is_futile ? policy.hour() : policy.patience);
     }
     return decision;
 }
