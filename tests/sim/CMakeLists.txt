@@ -183,6 +183,19 @@ set_tests_properties(sim/regressions sim/determinism sim/negative_control
                      sim/ensembles_determinism sim/ensembles_negative_control sim/transactions_determinism
                      PROPERTIES TIMEOUT 300)
 
+# Weeks of a cluster that balances itself. They need no servers, so they are a program of their own.
+add_executable(balance_weeks)
+file(GLOB sources CONFIGURE_DEPENDS balance/*.cc)
+millrace_sources(balance_weeks ${sources})
+target_link_libraries(balance_weeks PRIVATE millrace_flags fmt::fmt CLI11::CLI11 lib_rebalance)
+target_compile_options(balance_weeks PRIVATE -fPIC)
+set_target_properties(balance_weeks PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+millrace_precompiled(balance_weeks)
+add_dependencies(sim_test balance_weeks)
+add_test(NAME sim/balance COMMAND balance_weeks --seeds 8)
+add_test(NAME sim/balance_long COMMAND balance_weeks --seeds 200 --expect-all)
+set_tests_properties(sim/balance sim/balance_long PROPERTIES TIMEOUT 900)
+
 # The end of its name puts a test into make proof, make check or make test.
 get_directory_property(tests TESTS)
 foreach(test ${tests})
