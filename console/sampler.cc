@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "console/group_probe.h"
-#include "lib/kafka/admin/make_call.h"
 #include "lib/kafka/client/metadata_request.h"
 #include "lib/runtime/count_down.h"
 
@@ -242,9 +241,7 @@ void Sampler::probe(std::int32_t broker, const std::function<void()>& done) {
                    counted();
                });
     if (!x_patience) {  // only the pages show the load
-        x_link.ask(admin::make_call<kafka::BrokerLoad>(
-                       kafka::BrokerId(broker), kafka::DescribeLogDirsRequest{.with_load = true},
-                       &kafka::DescribeLogDirsResponse::load),
+        x_link.ask(admin::describe_load(kafka::BrokerId(broker)),
                    [this, broker, counted = open.add()](const auto* load, const Trouble&) {
                        x_state.brokers[broker].load = load != nullptr ? *load : kafka::BrokerLoad();
                        counted();

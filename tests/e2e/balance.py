@@ -44,7 +44,8 @@ class Balance:
 
     def steps(self):
         phases = {"skew": self.even_out, "more-brokers": self.grow_pool, "fewer-brokers": self.shrink_pool, "claims": self.grow_claims}
-        return [("apply", self.apply), ("clients", self.clients.start), *(self.phase(*one) for one in phases.items()), ("delete", self.delete)]
+        return [("apply", self.apply), ("clients", self.clients.start), *(self.phase(*one) for one in phases.items()),
+                ("delete", self.delete)]
 
     def phase(self, name, step):
         def checked():

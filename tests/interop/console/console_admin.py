@@ -177,7 +177,8 @@ class Walk:
         self.visit("acls denied", "#/security/acls", "lacks the right Describe on the cluster")
         self.page.go("#/brokers")
         self.page.shows("lacks the right Describe on the cluster", selector="[data-route=load]")
-        self.page.wait("the load is unknown", lambda: {cell for row in self.page.rows("[data-route=load]") for cell in row[1:]} == {"\u2013"})
+        self.page.wait("the load is unknown",
+                       lambda: {cell for row in self.page.rows("[data-route=load]") for cell in row[1:]} == {"\u2013"})
         self.page.go("#/security?q=ann")
         self.equal("what cannot be read is unknown", self.page.rows(), [["ann", "\u2013", "\u2013", "1"]])
         self.page.go("#/topics/a-b/delete")

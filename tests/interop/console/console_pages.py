@@ -144,7 +144,8 @@ class Walk:
         page.go("#/brokers?whole=1")
         page.shows("Traffic is unknown" if self.cluster.java else "orders-", selector="[data-route=hot-partitions]")
         self.becomes("all brokers have a fill, and only ours a load",
-                     lambda: [("B" in row[1], "%" in row[5]) for row in page.rows("[data-route=load]")], [(not self.cluster.java, True)] * 3)
+                     lambda: [("B" in row[1], "%" in row[5]) for row in page.rows("[data-route=load]")],
+                     [(not self.cluster.java, True)] * 3)
         self.visit("broker", "#/brokers/1", str(self.cluster.brokers[1].data), "Online", "orders-0")
         self.visit("broker settings", "#/brokers/1/settings?q=min.insync", "min.insync.replicas")
         self.visit("topic", "#/topics/orders", "Records per second", "Leader")

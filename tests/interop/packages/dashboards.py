@@ -180,7 +180,8 @@ def main():
             assert panel["type"] != "stat" or colour_of(panel, None) == "red", f"{name}: {panel['title']} is not red without data"
     with tempfile.TemporaryDirectory(prefix="dashboards-") as folder:
         tests = pathlib.Path(folder) / "tests.yaml"
-        groups = [bursts(), types(), links(), bucket(), backup(), load(), *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
+        groups = [bursts(), types(), links(), bucket(), backup(), load(),
+                  *(outage(name, *scenario) for name, scenario in SCENARIOS.items())]
         tests.write_text(json.dumps({"evaluation_interval": "15s", "tests": groups}))
         run("promtool", "test", "rules", tests)
     print(f"dashboards: right in {len(SCENARIOS)} scenarios")
