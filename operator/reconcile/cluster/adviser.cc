@@ -49,6 +49,19 @@ rebalance::Space space_of(const rebalance::Snapshot& snapshot, const ClaimView& 
     return {};
 }
 
+// A new process knows this much of the past, because the last run is kept.
+Duration time_since_run(const ClusterInput& input, Duration longest) {
+    const WallTime now = input.environment.now;
+    for (const api::Rebalance& run : input.rebalances) {
+        const api::Condition* ready = api::find_condition(run.status.conditions, "Ready");
+        if (is_balance_run(run) && ready != nullptr) {
+            const WallTime ended = api::parse_time(ready->last_transition_time).value_or(now);
+            longest = 1ms * std::clamp<std::int64_t>(now.millis - ended.millis, 0, longest / 1ms);
+        }
+    }
+    return longest;
+}
+
 }  // namespace
 
 // Figures change at every look. A message keeps them for a while, so that statuses stay as they are.
@@ -109,6 +122,9 @@ Advice Adviser::advise(const ClusterInput& input, const rebalance::Snapshot& sna
     x_now = now;
     std::erase_if(x_told, [&](auto& one) { return now - one.second.second >= x_policy.patience; });
     std::erase_if(x_growth, [&](auto& one) { return !input.known.claims.contains(one.first); });
+    if (!x_balance.known_since) {
+        x_balance.known_since = Instant{now.since_start - time_since_run(input, x_policy.day())};
+    }
     note_runs(input);
     Advice advice;
     if (cluster.spec.balancing.is_on()) {

@@ -200,7 +200,8 @@ class Balance:
         assert self.size(2) == "200Mi"
 
     def lose_status(self):
-        self.replace_operator(lambda: self.api.call("PATCH", self.api.path(POOLS, "demo/status"), {"status": dict.fromkeys(self.pool())}, MERGE))
+        path = self.api.path(POOLS, "demo/status")
+        self.replace_operator(lambda: self.api.call("PATCH", path, {"status": dict.fromkeys(self.pool())}, MERGE))
         self.wait(self.pool, "the status is rebuilt")
         assert self.pool()["autoscaledReplicas"] == 3
 
