@@ -17,7 +17,7 @@ constexpr int kChainLinksMax = 8;
 constexpr int kVisitsMax = 48;
 constexpr std::size_t kRepackedMax = 12;
 constexpr std::int64_t kSearchEffort = 1'000'000;
-constexpr std::int64_t kShortEffort = 50'000;
+constexpr std::int64_t kShortEffort = 10'000;
 // A repacking may copy more if it lowers the penalties by this share, and by this much beyond that.
 constexpr double kRepackShare = 0.1;
 constexpr double kRepackGainMin = 0.05;
