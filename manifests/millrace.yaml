@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 ---
 # The operator stores its key here at its first start. Ensembles authenticate it by that key, so the Secret outlives the release.
 apiVersion: v1
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -5713,7 +5713,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 rules:
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers, kafkaschemas, clusterlinks]
@@ -5786,7 +5786,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 rules:
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
@@ -5812,7 +5812,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 rules:
 - apiGroups: [""]
   resources: [nodes]
@@ -5831,7 +5831,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5848,7 +5848,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -5864,7 +5864,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5883,7 +5883,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5902,7 +5902,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5923,7 +5923,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -5950,7 +5950,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5971,7 +5971,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 spec:
   selector:
     app.kubernetes.io/name: millrace-operator
@@ -5991,7 +5991,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
 spec:
   replicas: 1
   selector:
@@ -6005,7 +6005,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
-        app.kubernetes.io/version: 0.7.0
+        app.kubernetes.io/version: 0.8.0
     spec:
       serviceAccountName: millrace
       securityContext:
@@ -6017,7 +6017,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: operator
-        image: ghcr.io/millrace/millrace:0.7.0
+        image: ghcr.io/millrace/millrace:0.8.0
         imagePullPolicy: IfNotPresent
         command: [millrace-operator]
         resources:
@@ -6037,7 +6037,7 @@ spec:
         - --lease=millrace-operator
         env:
         - name: MILLRACE_IMAGE
-          value: ghcr.io/millrace/millrace:0.7.0
+          value: ghcr.io/millrace/millrace:0.8.0
         - name: POD_NAME
           valueFrom:
             fieldRef:
