@@ -130,7 +130,8 @@ void ReplicaLoad::count_read(const kafka::TopicPartition& id, std::uint64_t byte
 }
 
 void ReplicaLoad::note_role(const kafka::TopicPartition& id, bool leads, bool is_moving) {
-    x_table.x_is_disturbed |= std::exchange(x_leads, leads).value_or(leads) != leads;
+    const bool is_election = std::exchange(x_leads, leads).value_or(leads) != leads;
+    x_table.x_is_disturbed |= is_election && x_entry != nullptr;
     x_is_moving = is_moving;
     if (is_moving) {
         entry(id).has_moved = true;

@@ -73,7 +73,6 @@ struct Partition {
     // A second, to consumers that read from a follower, by broker. An election does not move it.
     std::map<std::int32_t, std::int64_t> follower_bytes_out{};
     double requests = 0;  // a second: appends, and reads of consumers that returned records
-    Load recent{};        // over a fifteenth of the window, without the reads from followers
     // How much of the window the rates cover: less after a restart or a move. An election loses
     // nothing, and a new topic counts as idle before its creation.
     Duration covered{};

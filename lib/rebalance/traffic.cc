@@ -64,7 +64,6 @@ void add_broker_load(std::int32_t id, const kafka::BrokerLoad& load, double shar
             // The readers of a follower that has left go to the leader.
             const bool stays = contains(partition->replicas, id);
             add_rates(stays ? row.whole : with_all_reads(row.whole), share, *partition);
-            add_rates(row.recent, 1, partition->recent);
             if (stays && row.whole.follower_bytes_out >= 1) {
                 partition->follower_bytes_out[id] =
                     static_cast<std::int64_t>(row.whole.follower_bytes_out);

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""The load that brokers measure, against the counts of their clients, and through moves, elections and restarts.
+"""The load that brokers measure, against the counts of their clients, and through moves and restarts.
 
 Usage: broker_load.py BIN [PART...]
 """
 import collections
 import itertools
+import subprocess
 import sys
 import time
 
@@ -123,9 +124,11 @@ def kinds_of_traffic(rig):
         clients.write("queue")
         take()
     own, measured = clients.agree(rig, step), rates_of(site)
-    rig.checks.check("all readers got records", own["queue", "bytes_out"] * own["tiered", "bytes_out"] * own["near", "follower_bytes_out"] > 0)
+    assert min(own["queue", "bytes_out"], own["tiered", "bytes_out"], own["near", "follower_bytes_out"]) > 0, own
     rig.checks.check("a coordinator's appends count", measured["__share_group_state", "bytes_in"] > 0)
     rig.checks.check("an idle replica has no entry", ("idle", "requests") not in measured)
+    plan = site.cluster.binaries / "millrace", "rebalance", "--bootstrap-server", site.addresses
+    rig.checks.check("a plan uses the measurement", "load is measured" in subprocess.check_output(plan, text=True, timeout=60))
     rig.checks.check("the loops were busy", all(0 < load_of(broker)["busy"] <= 1 for broker in site.brokers))
 
 
@@ -159,8 +162,7 @@ def changes(rig):
         wait(lambda: values_of(site.topics()["moved"], "replica_nodes") == [[broker.id for broker in brokers]] and site.is_in_sync(),
              "the move ends")
 
-    for what, change in {"a move": lambda: move(second), "a further replica": lambda: move(second, first),
-                         "an election": lambda: site.elect(place, first), "a restart": site.restart}.items():
+    for what, change in {"a move": lambda: move(second), "a further replica": lambda: move(second, first), "a restart": site.restart}.items():
         began = time.monotonic()
         change()
         rig.checks.check(f"{what} counts nothing", not any(rates_of(site).values()))

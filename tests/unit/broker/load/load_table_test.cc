@@ -72,12 +72,13 @@ TEST_CASE("Reads from a follower are counted apart") {
     REQUIRE(world.run(1).replicas.at(0).whole == kafka::LoadRates{0, 10, 20, 2});
 }
 
-TEST_CASE("The busy share begins anew after an election, but not for a new topic") {
+TEST_CASE("The busy share begins anew after an election, but not for a new or idle topic") {
     World world;
     world.run(60);
     world.replica->note_role(kId, true, false);
-    REQUIRE(world.run(1).steady_ms == 60'000);
     world.replica->note_role(kId, false, false);
+    REQUIRE(world.run(1, 100).steady_ms == 60'000);
+    world.replica->note_role(kId, true, false);
     REQUIRE(world.run(3).steady_ms == 2000);
 }
 
