@@ -10,6 +10,7 @@ GrowthDecision decide_growth(const Volume& volume, const Policy& policy, Instant
                              GrowthMemory& memory) {
     constexpr double kGrowthMark = 0.75;
     constexpr double kStep = 1.25;
+    constexpr double kResized = 1.01;  // the size of some file systems varies a little
     constexpr double kHoursAhead = 6;
     constexpr double kFormattedShare = 0.85;  // a file system has at least so much of its volume
     constexpr double kMebibyte = 1 << 20;
@@ -21,10 +22,10 @@ GrowthDecision decide_growth(const Volume& volume, const Policy& policy, Instant
     const double used = total - static_cast<double>(volume.space.free_bytes);
     if (volume.is_receiving) {
         memory = {};
-    } else if (!memory.sampled) {
-        memory = {now, used};
+    } else if (!memory.sampled || total > memory.total * kResized) {
+        memory = {now, total, used};
     } else if (const Duration passed = now - *memory.sampled; passed >= policy.hour()) {
-        memory = {now, used, (used - memory.used) * (1.0 * policy.hour() / passed)};
+        memory = {now, total, used, (used - memory.used) * (1.0 * policy.hour() / passed)};
     }
     // A provider may have given more than the claim asks for.
     const double size = std::max(total, static_cast<double>(volume.size));

@@ -14,6 +14,7 @@ struct Volume {
 
 struct GrowthMemory {
     std::optional<Instant> sampled{};
+    double total = 0;  // each step needs a trend of its own
     double used = 0;   // bytes, at that time
     double trend = 0;  // bytes in the hour before it
 };

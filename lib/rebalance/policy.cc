@@ -39,6 +39,14 @@ std::string load_doubt(const Snapshot& snapshot) {
         if (partition.is_reassigning) {
             return name.to_string() + " is being reassigned";
         }
+        // Mere lag is no reason for doubt, because real overload causes it.
+        for (const auto& [id, bytes] : partition.log_bytes) {
+            if (bytes < partition.bytes / 2 && contains(partition.replicas, id) &&
+                !contains(partition.isr, id)) {
+                return fmt::format("broker {} is rebuilding its replica of {}", id,
+                                   name.to_string());
+            }
+        }
         if (!are_rates(partition.bytes_in, partition.bytes_out, partition.requests)) {
             return "the brokers report an impossible load for " + name.to_string();
         }

@@ -56,7 +56,14 @@ struct Sizing {
         const bool needs_fewer = memory.answer.replicas.value_or(size) < size;
         memory.underused.note(needs_fewer, now);
         if (needs_fewer && !memory.underused.has_lasted(policy.shrink_after, memory.asked)) {
-            return {{"Observing", "fewer brokers would do now; waiting for the peak load"}, size};
+            const Duration low = now - memory.underused.since.value_or(now);
+            return {
+                {"Observing",
+                 fmt::format(
+                     "fewer brokers would have done for {} of the required {} minutes; a peak or "
+                     "a gap in the measurements, as in a long move, restarts the count",
+                     low / 60s, policy.shrink_after / 60s)},
+                size};
         }
         if (!memory.answer.replicas) {
             return {{"Observing", peaks(figures) + "; waiting to see whether that lasts"}, size};
@@ -155,7 +162,7 @@ struct Sizing {
         }
         // A step is also right if it is only the first of several.
         const std::int64_t next = std::min(size + std::ssize(racks()), pool.max);
-        const std::int64_t far = std::min(2 * size, pool.max);
+        const std::int64_t far = 2 * size;
         if (overload_with(next).first <= left / 2 ||
             (far > next && overload_with(far).first <= left / 2)) {
             return {{"Overloaded", why}, next};

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "lib/base/collections.h"
+#include "lib/rebalance/room.h"
 
 namespace millrace::rebalance {
 namespace {
@@ -21,7 +22,10 @@ struct Skew {
 
 Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
     Skew skew;
-    double highest = policy.threshold;
+    // A pool gets no broker while a rebalance would do, so a busy loop makes a smaller skew count.
+    const bool is_busy = std::ranges::any_of(
+        brokers, [&policy](const auto& one) { return one.second.busy > policy.busy_high; });
+    double highest = is_busy ? std::min(policy.threshold, kTrafficTolerance) : policy.threshold;
     const auto add = [&](std::string_view name, auto figure, double floor) {
         double mean = 0;
         for (const auto& [id, figures] : brokers) {
@@ -38,7 +42,7 @@ Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
             if (share > policy.threshold) {
                 skew.above_threshold.insert(name);
             }
-            if (share > highest) {
+            if (share > highest && above > floor) {
                 highest = share;
                 skew.worst = fmt::format("broker {} is {:.0f} % above the mean in {}", id,
                                          100 * above / mean, name);
@@ -77,31 +81,40 @@ Restrictions all_resting(const Snapshot& snapshot, const Policy& policy) {
 std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& policy,
                                        const BrokerFigures& brokers, const std::string& obstacle,
                                        Instant now, Instant& next_plan) {
-    const auto is_full = [&snapshot](const auto& one) {
-        const Broker* broker = find_value(snapshot.brokers, one.first);
-        return one.second.fill > kFillMark && broker != nullptr &&
-               std::ranges::all_of(broker->spaces, is_valid_space);
-    };
-    const auto full = std::ranges::find_if(brokers, is_full);
-    if (full == brokers.end()) {
+    std::pair<double, std::int32_t> fullest;
+    for (const auto& [id, broker] : snapshot.brokers) {
+        for (const Space& space : broker.spaces) {
+            if (is_valid_space(space)) {
+                fullest = std::max(fullest, {fill_with({space}, 0).value_or(0), id});
+            }
+        }
+    }
+    const auto [fill, id] = fullest;
+    if (fill <= kFillMark) {
         return std::nullopt;
     }
-    BalanceDecision decision{
-        {"DiskFull", fmt::format("the disks of broker {} are {:.0f} % full", full->first,
-                                 100 * full->second.fill.value_or(0))}};
+    const std::string full = fmt::format("a disk of broker {} is {:.0f} % full", id, 100 * fill);
     if (!obstacle.empty()) {
-        decision.verdict.message += "; waiting for " + obstacle;
-    } else if (now >= next_plan) {
+        return {{{"DiskFull", full + "; waiting for " + obstacle}}};
+    }
+    if (now >= next_plan) {
         Restrictions allowed = all_resting(snapshot, policy);
         const Result<Plan> found = plan(snapshot, Mode::full, {}, allowed);
-        if (found && found->bytes > 0) {
-            decision.run = std::move(allowed);
-        }
+        const bool relieves = found && std::ranges::any_of(brokers, [&found](const auto& one) {
+                                  return one.second.fill > kFillMark &&
+                                         found->brokers_after.at(one.first).fill < one.second.fill;
+                              });
         // If a whole cluster has no room, asking again soon finds none either.
-        const bool is_futile = found && !decision.run && snapshot.load_problem.empty();
+        const bool is_futile = found && !relieves && snapshot.load_problem.empty();
         next_plan = now + (is_futile ? policy.hour() : policy.patience);
+        if (relieves) {
+            return {{{"DiskFull", full}, std::move(allowed)}};
+        }
     }
-    return decision;
+    return {{{"DiskFull",
+              full + (brokers.at(id).fill > kFillMark
+                          ? "; no plan has found enough room, so add disk space or brokers"
+                          : "; its other disks have room, so create a Rebalance of mode Disks")}}};
 }
 
 Restrictions restrictions_at(const Snapshot& snapshot, const Policy& policy, Instant now,

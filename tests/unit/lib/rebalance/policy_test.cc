@@ -163,6 +163,39 @@ TEST_CASE("a volume grows early for a steep trend, but not for a move") {
     decide_growth({disk_of(10), 100 * kGi, 900 * kGi, is_receiving}, {}, {}, memory);
     const auto size = decide_growth({disk_of(50), 100 * kGi, 900 * kGi}, {}, {3600s}, memory).size;
     REQUIRE(size.value_or(0) == (is_receiving ? 0 : 200 * kGi));
+    REQUIRE_FALSE(
+        decide_growth({disk_of(50, 200), 200 * kGi, 900 * kGi}, {}, {3660s}, memory).size);
+}
+
+TEST_CASE("a pool takes its last step even if that is not enough") {
+    Site site(10, 1, 0.95);
+    site.pools[0].max = 11;
+    REQUIRE(site.size(30).replicas == 11);
+}
+
+TEST_CASE("a busy loop makes a small skew start a run") {
+    Site site(3, 3);
+    site.partition(0).bytes_out = 4'000'000;
+    REQUIRE(site.balance(30).verdict.reason == "Even");
+    site.snapshot.brokers[0].load.busy = 0.73;
+    REQUIRE(site.balance(30).run);
+}
+
+TEST_CASE("one full directory is reported, and is no reason to repair racks") {
+    Site site(3, 2, 0.1, 2);
+    site.snapshot.brokers[0].spaces = {disk_of(12, 13), disk_of(12, 187)};
+    const BalanceDecision decision = site.balance(30);
+    REQUIRE_FALSE(decision.run);
+    REQUIRE(decision.verdict.message.ends_with("mode Disks"));
+}
+
+TEST_CASE("the rebuilding of a replica is not load, but lag is") {
+    Site site(3, 3, 0.9);
+    site.partition(0).isr = {0, 1};
+    site.partition(0).log_bytes[2] = 0;
+    REQUIRE(site.size(30).verdict.reason == "LoadUnknown");
+    site.partition(0).log_bytes[2] = kGi - 1;
+    REQUIRE(site.size(30).replicas == 4);
 }
 
 TEST_CASE("an overloaded pool gains one broker in each rack, up to its maximum") {
