@@ -36,6 +36,9 @@ void LoadTable::advance(Instant now, Duration busy) {
     x_busy_seconds.add(
         std::chrono::duration<double>(busy - std::exchange(x_busy_total, busy)).count());
     for (auto& [id, entry] : x_entries) {
+        if (entry.replica != nullptr) {
+            entry.replica->hand_in();
+        }
         const bool is_moving = entry.replica != nullptr && entry.replica->x_is_moving;
         if (std::exchange(entry.has_moved, is_moving)) {
             entry.moved_at = now;
@@ -99,6 +102,7 @@ ReplicaLoad::~ReplicaLoad() {
     if (x_entry == nullptr) {
         return;
     }
+    hand_in();
     auto& [id, own] = *x_entry;
     own.replica = nullptr;
     // A later topic of the same name must not inherit the load of a deleted one.
@@ -115,17 +119,25 @@ LoadTable::Entry& ReplicaLoad::entry(const kafka::TopicPartition& id) {
     return x_entry->second;
 }
 
+void ReplicaLoad::hand_in() {
+    LoadTable::Entry& own = x_entry->second;
+    own.requests.add(std::exchange(x_requests, 0));
+    own.bytes_in.add(std::exchange(x_bytes_in, 0));
+    own.bytes_out.add(std::exchange(x_bytes_out, 0));
+    own.follower_bytes_out.add(std::exchange(x_follower_bytes_out, 0));
+}
+
 void ReplicaLoad::count_append(const kafka::TopicPartition& id, std::uint64_t bytes) {
-    LoadTable::Entry& own = entry(id);
-    own.bytes_in.add(static_cast<double>(bytes));
-    own.requests.add(1);
+    entry(id);
+    x_bytes_in += static_cast<double>(bytes);
+    x_requests += 1;
 }
 
 void ReplicaLoad::count_read(const kafka::TopicPartition& id, std::uint64_t bytes, bool leads) {
     if (bytes > 0) {
-        LoadTable::Entry& own = entry(id);
-        (leads ? own.bytes_out : own.follower_bytes_out).add(static_cast<double>(bytes));
-        own.requests.add(1);
+        entry(id);
+        (leads ? x_bytes_out : x_follower_bytes_out) += static_cast<double>(bytes);
+        x_requests += 1;
     }
 }
 

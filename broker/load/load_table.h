@@ -94,10 +94,17 @@ class ReplicaLoad {
  private:
     friend class LoadTable;
 
+    // Makes the entry if there is none, and does not touch it otherwise.
     LoadTable::Entry& entry(const kafka::TopicPartition& id);
+    void hand_in();
 
-    LoadTable& x_table;
     LoadTable::Entries::value_type* x_entry = nullptr;
+    // Counts wait here until the next step, because a request has this memory in the cache.
+    double x_requests = 0;
+    double x_bytes_in = 0;
+    double x_bytes_out = 0;
+    double x_follower_bytes_out = 0;
+    LoadTable& x_table;
     std::optional<bool> x_leads;
     bool x_is_moving = false;
 };

@@ -18,7 +18,7 @@ def load_counters(bed):
     file = bed.folder / "samples"
     record = ["perf", "record", "--quiet", "--no-buildid", "--event", "cpu-clock", "--freq", "10000", "--output", file,
               "--pid", str(bed.first.process.pid), "--"]
-    requests = 2000 if bed.options.quick else 20_000
+    requests = 2000 if bed.options.quick else 5000
     while True:
         with (bed.scratch("counted", 1, [[0]] * PARTITIONS) as topics,
               following(bed, bed.first.address, topics[0], 1, requests * BATCHES_PER_REQUEST) as wait):
