@@ -131,9 +131,9 @@ void describe_what_runs(FieldVisitor& v, KafkaClusterSpec& spec) {
 
 void describe_load_policy(FieldVisitor& v, AutoBalancing& balancing) {
     const auto number = [&v](const char* name, std::int64_t& value, std::int64_t preset,
-                             std::int64_t max, const std::string& doc) {
+                             std::int64_t max, const std::string& doc, std::int64_t min = 1) {
         const std::string text = doc + " Defaults to " + std::to_string(preset) + ".";
-        v.integer(name, value, {.doc = text, .default_value = preset, .min = 1, .max = max});
+        v.integer(name, value, {.doc = text, .default_value = preset, .min = min, .max = max});
     };
     const AutoBalancing presets;
     v.text("mode", balancing.mode,
@@ -146,7 +146,8 @@ void describe_load_policy(FieldVisitor& v, AutoBalancing& balancing) {
            "How long a broker must be above a mark before a rebalance or a scale-up. The hours "
            "and days of balancing and autoGrow are in proportion to it.");
     number("thresholdPercent", balancing.threshold_percent, presets.threshold_percent, 1000,
-           "How far a broker must be above the mean to count as uneven. A rebalance aims at 10.");
+           "How far a broker must be above the mean to count as uneven. A rebalance aims at 10.",
+           /*min=*/11);
     v.integer("maxBytesPerDay", balancing.bytes_per_day,
               {.doc = "The number of bytes that the rebalances of mode may copy in a day, except "
                       "to relieve a full disk. If unset, there is no limit.",

@@ -165,9 +165,11 @@ Kind pool_kind() {
         .spec_rules = {{"self.clusterRef.name == oldSelf.clusterRef.name",
                         "clusterRef cannot change: the brokers hold the data of their cluster"},
                        kTakeOverHasClaims,
-                       {"!has(self.autoscale) || self.replicas in [1, oldSelf.replicas]",
+                       {"!has(self.autoscale) || !has(oldSelf.autoscale) || "
+                        "self.replicas in [1, oldSelf.replicas]",
                         "replicas has no effect with autoscale: change autoscale.min or max"},
-                       {"!has(self.storage.autoGrow) || self.storage.type != 'Ephemeral'",
+                       {"!has(self.storage) || !has(self.storage.autoGrow) || "
+                        "self.storage.type != 'Ephemeral'",
                         "autoGrow needs storage.type PersistentClaim"},
                        {"!has(self.volumes) || size(self.volumes) == 0 || "
                         "self.storage.type != 'Ephemeral'",

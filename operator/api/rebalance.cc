@@ -25,6 +25,8 @@ void describe_proposal(FieldVisitor& v, Proposal& proposal) {
     v.text("after", proposal.after,
            {.doc = "The lowest and the highest expected load of a broker after the moves."});
     v.text("load", proposal.load, {.doc = "Whether the rates are Measured, Estimated or Unknown."});
+    v.text("loadProblem", proposal.load_problem,
+           {.doc = "Why the rates are not measured over a whole window.", .length_max = 1024});
     v.objects("brokersBefore", proposal.brokers_before,
               {.doc = "Each broker before the moves.", .items_max = 1024}, describe_load);
     v.objects("brokersAfter", proposal.brokers_after,

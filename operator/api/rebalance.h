@@ -52,6 +52,7 @@ struct Proposal {
     bool is_partial = false;
     std::vector<PartitionMove> moves;
     std::string load{};  // Measured, Estimated or Unknown
+    std::string load_problem{};
     std::vector<BrokerLoad> brokers_before{};
     std::vector<BrokerLoad> brokers_after{};
 };

@@ -49,6 +49,11 @@ class LoadPass : public std::enable_shared_from_this<LoadPass> {
         x_link.reset();
         x_adviser = std::move(x_world.loads[x_name].adviser);
         const Duration pause = std::max(reconcile::look_pause(x_input), step_pause(snapshot));
+        if (snapshot.brokers.empty()) {  // There is nothing to plan.
+            x_advice = x_adviser.advise(x_input, snapshot, x_world.loop.now());
+            publish(pause);
+            return;
+        }
         x_world.runtime.disk.submit_to(
             x_world.planners,
             [self = shared_from_this(), snapshot = std::move(snapshot), now = x_world.loop.now()] {

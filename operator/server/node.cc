@@ -127,6 +127,14 @@ void Node::changed(const kube::JsonPtr& before, const kube::JsonPtr& after) {
     if (!after) {
         x_applier.forget({kind, kube::name_of(*before)});
     }
+    if (kind == "Rebalance" && !after) {
+        // A run that somebody has deleted must not come back from the last advice.
+        for (auto& [cluster, watch] : x_world.loads) {
+            if (kube::name_of(*before) == kube::ObjectName{cluster.name_space, watch.advice.run}) {
+                watch.advice.run.clear();
+            }
+        }
+    }
     if (kind == "Pod") {
         // What brokers said before a restart must not count as said after it.
         x_probe.outdate();

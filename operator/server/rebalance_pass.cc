@@ -2,7 +2,6 @@
 
 #include "lib/rebalance/admin.h"
 #include "operator/kube/json_text.h"
-#include "operator/reconcile/cluster/balancing.h"
 #include "operator/reconcile/model/restore_wait.h"
 #include "operator/reconcile/model/stop_state.h"
 #include "operator/reconcile/topics/plan_rebalance.h"
@@ -127,18 +126,14 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
         return false;
     }
 
-    // The throttle of a run of balancing.mode follows the load.
+    // Plans and throttles depend on the load.
     void act(rebalance::Snapshot snapshot) {
         x_pause = rebalance::step_pause(snapshot);
-        const auto next = std::bind_front(&RebalancePass::plan, shared_from_this(), false);
-        const bool has_run = std::ranges::any_of(x_input.rebalances, [](const api::Rebalance& one) {
-            return reconcile::is_balance_run(one) && reconcile::is_active(one);
-        });
-        has_run ? observe_load(x_link->client(), std::move(snapshot), next)
-                : next(std::move(snapshot));
+        observe_load(x_link->client(), std::move(snapshot),
+                     std::bind_front(&RebalancePass::plan, shared_from_this(), false));
     }
 
-    // Traffic may take many requests, so it is read only when a plan turns out to be due, which is then made again.
+    // An estimate takes many requests, so it is made only when a plan turns out to be due, which is then made again.
     void plan(bool is_final, rebalance::Snapshot snapshot) {
         if (std::ranges::none_of(x_input.rebalances, [](const api::Rebalance& one) {
                 return reconcile::is_active(one) && one.status.proposal.moves.empty();

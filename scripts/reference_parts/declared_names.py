@@ -15,7 +15,7 @@ OTHER_WORDS = set("""
     ClusterIP LoadBalancer NodePort True False Established Failed Succeeded
     ContainersReady FileSystemResizePending PodResizePending PodScheduled ReadinessGatesNotReady
     Node PersistentVolume In NotIn Exists Gt Lt NodeStatusUnknown Infeasible ControllerResizeError NodeResizeError
-    Bound Claim Ingress Initialized Open Route VolumeSnapshot Measured Estimated Unknown SpaceUnknown Growing
+    Bound Claim Ingress Initialized Open Route VolumeSnapshot Measured Estimated Unknown Growing
     Any Deny Literal Prefixed Mon Tue Wed Thu Fri Sat Sun The
 """.split())
 CAMEL_CASE = r"[A-Z][a-z]+[A-Za-z]*"

@@ -7,6 +7,7 @@
 #include "operator/reconcile/cluster/balancing.h"
 #include "operator/reconcile/cluster/capacity.h"
 #include "operator/reconcile/model/conditions.h"
+#include "operator/reconcile/model/restore_wait.h"
 
 namespace millrace::kube_operator::reconcile {
 namespace {
@@ -47,6 +48,23 @@ rebalance::Space space_of(const rebalance::Snapshot& snapshot, const ClaimView& 
         }
     }
     return {};
+}
+
+// The brokers whose disks fill with copies.
+std::set<std::int64_t> receivers_of(const rebalance::Snapshot& snapshot) {
+    std::set<std::int64_t> ids;
+    for (const auto& [name, partition] : snapshot.partitions) {
+        std::ranges::copy_if(partition.replicas, std::inserter(ids, ids.end()), [&](auto id) {
+            return partition.is_reassigning || !rebalance::contains(partition.isr, id);
+        });
+    }
+    for (const auto& [id, broker] : snapshot.brokers) {
+        const auto receives = [](const auto& one) { return !one.second.arriving.empty(); };
+        if (std::ranges::any_of(broker.directories, receives)) {
+            ids.insert(id);
+        }
+    }
+    return ids;
 }
 
 // A new process knows this much of the past, because the last run is kept.
@@ -91,9 +109,7 @@ void Adviser::note_runs(const ClusterInput& input) {
 void Adviser::advise_growth(const ClusterInput& input, const rebalance::Snapshot& snapshot,
                             const api::BrokerPool& pool, PoolAdvice& advice) {
     const std::int64_t limit = bytes_of(pool.spec.storage.grow_limit);
-    const bool is_copying = std::ranges::any_of(snapshot.partitions, [](const auto& one) {
-        return one.second.is_reassigning || one.second.isr.size() < one.second.replicas.size();
-    });
+    const std::set<std::int64_t> receivers = receivers_of(snapshot);
     const std::set<std::int64_t> ids = ids_of_pool(input, pool.metadata.name);
     for (const auto& [name, claim] : input.known.claims) {
         if (limit == 0 || claim.pool != pool.metadata.name || !ids.contains(claim.node_id) ||
@@ -101,14 +117,14 @@ void Adviser::advise_growth(const ClusterInput& input, const rebalance::Snapshot
              find_by(pool.spec.volumes, claim.volume_id, &api::Volume::id) == nullptr)) {
             continue;
         }
+        const bool is_copying = receivers.contains(claim.node_id) || awaits_restore(input.cluster);
         auto [verdict, size] =
             decide_growth({space_of(snapshot, claim), bytes_of(claim.size), limit, is_copying},
                           x_policy, x_now, x_growth[name]);
-        advice.knows_volumes &= verdict.reason != "SpaceUnknown";
         if (size) {
             advice.grown[name] = *size;
         } else if (verdict.reason == "LimitReached" ||
-                   (verdict.reason == "Resizing" && !advice.growth_block)) {
+                   (verdict.reason != "Sufficient" && !advice.growth_block)) {
             verdict.message = fmt::format("claim {}: {}", name, verdict.message);
             advice.growth_block = steady(kGrowthBlocked, name + claim.size, verdict);
         }

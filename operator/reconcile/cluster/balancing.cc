@@ -15,9 +15,13 @@ namespace {
 std::string changing_brokers(const ClusterInput& input, const api::KafkaClusterStatus& status) {
     for (const api::BrokerPool& pool : input.pools) {
         const std::set<std::int64_t> ids = ids_of_pool(input, pool.metadata.name);
-        if (std::ssize(ids) != pool.spec.replicas ||
-            !std::ranges::includes(status.balanced_ids, ids)) {
-            return fmt::format("the scaling or draining of pool {} to end", pool.metadata.name);
+        if (std::ssize(ids) != pool.spec.replicas) {
+            return fmt::format("the scaling of pool {} to end", pool.metadata.name);
+        }
+        for (const std::int64_t id : ids) {
+            if (std::ranges::count(status.balanced_ids, id) == 0) {
+                return fmt::format("broker {} to be filled, or removed if it is drained", id);
+            }
         }
     }
     return "";
@@ -58,7 +62,7 @@ bool is_obsolete(const ClusterInput& input, const ClusterPlan& plan, const api::
 }
 
 void keep_runs(const ClusterInput& input, ClusterPlan& plan) {
-    constexpr std::ptrdiff_t kRunsKept = 3;
+    const std::ptrdiff_t kept = input.cluster.spec.balancing.is_on() ? 3 : 0;
     for (const api::Rebalance& run : input.rebalances) {
         const std::string& name = run.metadata.name;
         if (!is_balance_run(run) || run.metadata.deleting()) {
@@ -67,7 +71,7 @@ void keep_runs(const ClusterInput& input, ClusterPlan& plan) {
         const auto later = std::ranges::count_if(input.rebalances, [&name](const auto& other) {
             return is_balance_run(other) && other.metadata.name > name;
         });
-        if (run.status.phase == "Completed" ? later >= kRunsKept : is_obsolete(input, plan, run)) {
+        if (run.status.phase == "Completed" ? later >= kept : is_obsolete(input, plan, run)) {
             plan.actions.emplace_back(DeleteObject{"Rebalance", name, run.metadata.uid});
         } else if (run.status.phase != "Completed") {
             plan.actions.emplace_back(ApplyObject{

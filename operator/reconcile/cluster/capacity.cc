@@ -46,7 +46,9 @@ void report_claims(const ClusterInput& input, const api::BrokerPool& pool,
         };
         if (ids.contains(claim.node_id)) {
             std::string& largest = status.grown_sizes[std::to_string(claim.volume_id)];
-            largest = bytes_of(claim.size) > bytes_of(largest) ? claim.size : largest;
+            // A request that the storage has not met is no size for a new claim.
+            const std::string& met = std::ranges::min(claim.size, claim.capacity, {}, bytes_of);
+            largest = std::ranges::max(largest, met, {}, bytes_of);
         } else if (std::ssize(status.drained_claims) < api::kPoolReplicasMax &&
                    std::ranges::any_of(input.known.claims, marks)) {
             status.drained_claims.push_back(name);
@@ -56,11 +58,19 @@ void report_claims(const ClusterInput& input, const api::BrokerPool& pool,
     if (pool.spec.storage.grow_limit.empty()) {
         status.grown_sizes.clear();
         withdraw(status.conditions, kGrowthBlocked);
-    } else if (advice != nullptr && advice->grown.empty() &&
-               (advice->knows_volumes || advice->growth_block)) {
+    } else if (advice != nullptr && advice->grown.empty()) {
         stamp_or_withdraw(status.conditions, kGrowthBlocked, advice->growth_block,
                           status.observed_generation, input.environment.now);
     }
+}
+
+// The condition about a step that was undone, or null.
+const api::Condition* undone_step(const api::BrokerPoolStatus& status) {
+    const api::Condition* last = api::find_condition(status.conditions, kScalingBlocked);
+    const bool is_undone =
+        last != nullptr && (last->reason == "Unschedulable" || last->reason == "NotStarted" ||
+                            last->reason == "DrainBlocked");
+    return is_undone ? last : nullptr;
 }
 
 // Why the step under way has to be undone.
@@ -80,6 +90,17 @@ std::optional<api::Condition> step_failure(const ClusterInput& input, const api:
             return condition(kScalingBlocked, true, pod.waiting_reason, trouble(pod));
         }
     }
+    const auto served = std::ranges::count_if(input.nodes, [&pool](const api::ClusterNode& node) {
+        return node.spec.pool == pool.metadata.name && !node.status.served_hash.empty();
+    });
+    const api::Condition* ready = api::find_condition(status.conditions, "Ready");
+    const auto longest =
+        policy_of(input.cluster).patience + 1s * input.cluster.spec.rollout.stall_timeout_s;
+    if (status.scaling_from < pool.spec.replicas && served < pool.spec.replicas &&
+        ready->status != "True" &&
+        has_lasted(status.conditions, "Ready", input.environment.now, longest)) {
+        return condition(kScalingBlocked, true, "NotStarted", ready->message);
+    }
     return std::nullopt;
 }
 
@@ -98,9 +119,8 @@ bool follow_step(const ClusterInput& input, const api::BrokerPool& pool,
         }
         return true;
     }
-    const api::Condition* last = api::find_condition(status.conditions, kScalingBlocked);
-    return last != nullptr && (last->reason == "Unschedulable" || last->reason == "DrainBlocked") &&
-           last->observed_generation == status.observed_generation &&
+    const api::Condition* last = undone_step(status);
+    return last != nullptr && last->observed_generation == status.observed_generation &&
            !has_lasted(status.conditions, kScalingBlocked, now, policy_of(input.cluster).hour());
 }
 
@@ -110,16 +130,22 @@ void begin_step(const ClusterInput& input, const api::BrokerPool& pool, const Po
         return;
     }
     const std::int64_t wanted = *advice.replicas;
-    const bool is_blocked =
-        advice.why.reason == "AtMaximum" || advice.why.reason == "MoreWouldNotHelp";
-    stamp_or_withdraw(status.conditions, kScalingBlocked,
-                      is_blocked ? std::optional(advice.why) : std::nullopt,
-                      status.observed_generation, input.environment.now);
+    const auto [to_all, to_routine] = obstacles_of(input, plan.status);
+    const std::string& awaited = to_all.empty() && wanted < advice.brokers ? to_routine : to_all;
+    const bool is_uneven = advice.why.reason == "NeedsBalancing";
+    std::optional<api::Condition> block = advice.why;
+    if (!awaited.empty() && (is_uneven || wanted > advice.brokers)) {
+        block = condition(kScalingBlocked, true, "Waiting", "overloaded; waiting for " + awaited);
+    } else if (is_uneven && input.cluster.spec.balancing.mode != "Auto") {
+        block->message += "; run a Rebalance, or set balancing.mode of the cluster to Auto";
+    } else if (advice.why.reason != "AtMaximum" && advice.why.reason != "MoreWouldNotHelp") {
+        block.reset();
+    }
+    stamp_or_withdraw(status.conditions, kScalingBlocked, block, status.observed_generation,
+                      input.environment.now);
     if (wanted == advice.brokers) {
         return;
     }
-    const auto [to_all, to_routine] = obstacles_of(input, plan.status);
-    const std::string& awaited = to_all.empty() && wanted < advice.brokers ? to_routine : to_all;
     if (!awaited.empty()) {
         status.recommendation += "; waiting for " + awaited;
         return;
@@ -141,8 +167,11 @@ void recall_replicas(ClusterInput& input) {
     for (api::BrokerPool& pool : input.pools) {
         api::BrokerPoolSpec& spec = pool.spec;
         if (spec.replicas_min && spec.replicas_max && !pool.metadata.deleting()) {
-            const auto chosen =
-                pool.status.autoscaled_replicas.value_or(count_brokers(input, pool));
+            auto chosen = pool.status.autoscaled_replicas.value_or(count_brokers(input, pool));
+            // Only a step removes brokers. A status from a backup may be older than they are.
+            if (!pool.status.scaling_from && undone_step(pool.status) == nullptr) {
+                chosen = std::max(chosen, std::ssize(ids_of_pool(input, pool.metadata.name)));
+            }
             spec.replicas = std::max(*spec.replicas_min, std::min(chosen, *spec.replicas_max));
         }
     }
@@ -196,19 +225,21 @@ void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,
     }
 }
 
-void report_refused_growth(const ClusterInput& input, const std::vector<Refusal>& refusals,
-                           ClusterPlan& plan) {
+std::vector<Refusal> report_refused_growth(const ClusterInput& input, std::vector<Refusal> refusals,
+                                           ClusterPlan& plan) {
     for (std::size_t i = 0; i < plan.pools.size(); ++i) {
         const PoolAdvice* advice = advice_for(input, input.pools.at(i));
-        api::BrokerPoolStatus& status = plan.pools[i].second;
-        for (const Refusal& refusal : refusals) {
-            if (advice != nullptr && advice->grown.contains(refusal.object)) {
-                stamp(status.conditions,
-                      condition(kGrowthBlocked, true, kCannotExpand, refusal.message),
-                      status.observed_generation, input.environment.now);
-            }
+        const auto is_growth = [advice](const Refusal& refusal) {
+            return advice != nullptr && advice->grown.contains(refusal.object);
+        };
+        if (const auto first = std::ranges::find_if(refusals, is_growth); first != refusals.end()) {
+            api::BrokerPoolStatus& status = plan.pools[i].second;
+            stamp(status.conditions, condition(kGrowthBlocked, true, kCannotExpand, first->message),
+                  status.observed_generation, input.environment.now);
         }
+        std::erase_if(refusals, is_growth);
     }
+    return refusals;
 }
 
 }  // namespace millrace::kube_operator::reconcile

@@ -21,8 +21,9 @@ void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
 void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,
                    api::BrokerPoolStatus& status, ClusterPlan& plan);
 
-// Reports the claims that the API server has refused to enlarge.
-void report_refused_growth(const ClusterInput& input, const std::vector<Refusal>& refusals,
-                           ClusterPlan& plan);
+// Reports the claims that the API server has refused to enlarge. That leaves no spec unapplied, so
+// only the other refusals are returned.
+std::vector<Refusal> report_refused_growth(const ClusterInput& input, std::vector<Refusal> refusals,
+                                           ClusterPlan& plan);
 
 }  // namespace millrace::kube_operator::reconcile

@@ -507,21 +507,20 @@ std::string chroot_of(const api::KafkaCluster& cluster) {
 std::optional<Announce> report_refusals(const ClusterInput& input,
                                         const std::vector<Refusal>& refusals, ClusterPlan& plan) {
     const WallTime now = input.environment.now;
+    const std::vector<Refusal> others = report_refused_growth(input, refusals, plan);
     for (auto& [name, status] : plan.nodes) {
-        mark_refused(status.conditions, refusals_of(refusals, name), status.observed_generation,
-                     now);
+        mark_refused(status.conditions, refusals_of(others, name), status.observed_generation, now);
     }
     for (auto& [name, status] : plan.pools) {
         std::vector<Refusal> own;
         for (const std::int64_t id : status.node_ids) {
             const Node node{.id = id, .cluster = input.cluster.metadata.name, .pool = name};
-            std::ranges::move(refusals_of(refusals, node.name()), std::back_inserter(own));
+            std::ranges::move(refusals_of(others, node.name()), std::back_inserter(own));
         }
         mark_refused(status.conditions, own, status.observed_generation, now);
     }
-    report_refused_growth(input, refusals, plan);
     std::optional<Announce> event =
-        mark_refused(plan.status.conditions, refusals, plan.status.observed_generation, now);
+        mark_refused(plan.status.conditions, others, plan.status.observed_generation, now);
     mark_progress(plan, now);
     return event;
 }

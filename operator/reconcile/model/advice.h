@@ -17,7 +17,6 @@ struct PoolAdvice {
     api::Condition why{};
     std::map<std::string, std::int64_t> grown{};  // the bytes to ask for, by claim
     std::optional<api::Condition> growth_block{};
-    bool knows_volumes = true;
 
     bool operator==(const PoolAdvice&) const = default;
 };

@@ -25,7 +25,7 @@ bool is_passing(const std::string& reason) {
            reason == "RegistryStarting" || reason == "RegistryRolling" ||
            reason == "RegistryServing" || reason == "WaitingForRegistry" || reason == "Uneven" ||
            reason == "Rebalancing" || reason == "Proposed" || reason == "Resting" ||
-           reason == "Resizing" ||
+           reason == "Resizing" || reason == "SpaceUnknown" ||
            (reason.starts_with("Restore") && reason != "RestoreFailed" &&
             reason != "RestoreIgnored");
 }

@@ -17,6 +17,9 @@ bool is_above(const std::string& size, const std::string& other) {
 
 // node: one of resources::per_claim.
 std::string size_field(const resources::Node& node) {
+    if (!node.storage.grow_limit.empty()) {
+        return "storage.autoGrow.limit, and any size above it,";
+    }
     return node.volume_id == 0
                ? "storage.size " + node.storage.size
                : fmt::format("size {} of volume {}", node.storage.size, node.volume_id);

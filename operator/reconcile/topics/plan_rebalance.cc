@@ -232,6 +232,7 @@ class Transition {
         proposal.load = x_input.snapshot->is_measured ? "Measured"
                         : has_traffic                 ? "Estimated"
                                                       : "Unknown";
+        proposal.load_problem = x_input.snapshot->load_problem.substr(0, kMessageMax);
         proposal.brokers_before = loads_of(plan->brokers_before, has_traffic);
         proposal.brokers_after = loads_of(plan->brokers_after, has_traffic);
         proposal.is_partial = std::ssize(plan->moves) > api::kProposalMovesMax;
@@ -314,11 +315,12 @@ class Transition {
             return;
         }
         const bool is_run = is_balance_run(x_resource);
-        rebalance::Step step =
-            next_step(*x_input.snapshot, moves,
-                      {x_spec.limits.throttle, x_spec.limits.moves_per_broker,
-                       is_run && x_spec.limits.throttle == api::kDefaultThrottle},
-                      progress.throttle);
+        // These begin under a high load, which a fixed throttle might never catch up with.
+        const bool adapts = x_spec.limits.throttle == api::kDefaultThrottle &&
+                            (is_run || x_resource.metadata.name == x_spec.cluster + "-scale-up");
+        rebalance::Step step = next_step(
+            *x_input.snapshot, moves,
+            {x_spec.limits.throttle, x_spec.limits.moves_per_broker, adapts}, progress.throttle);
         changes = std::move(step.changes);
         progress = {fmt::format("{}/{}", step.done, moves.size()), step.bytes_left,
                     changes.throttle ? changes.throttle->rate : progress.throttle};

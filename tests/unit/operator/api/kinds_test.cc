@@ -45,7 +45,7 @@ TEST_CASE("storage is always there, so that rules about its changes see it") {
         REQUIRE(storage["default"] == json{{"type", "PersistentClaim"}, {"size", "1Gi"}});
         REQUIRE(storage["properties"]["type"]["default"] == "PersistentClaim");
         REQUIRE(storage["x-kubernetes-validations"].size() == 2);
-        REQUIRE(schema["x-kubernetes-validations"].size() == 1);
+        REQUIRE(schema["x-kubernetes-validations"].size() == (kind == 0 ? 1 : 2));
     }
 }
 

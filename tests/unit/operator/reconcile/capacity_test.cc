@@ -150,6 +150,38 @@ TEST_CASE("an unschedulable pod undoes the step, whichever ID it has, for an hou
     REQUIRE(status.autoscaled_replicas == 4);
 }
 
+TEST_CASE("a status that is older than the brokers drains none") {
+    ClusterInput input = running();
+    input.pools[0].status.autoscaled_replicas = 3;
+    pass(input);
+    REQUIRE(input.pools[0].status.autoscaled_replicas == 4);
+}
+
+TEST_CASE("a step whose broker never appears is undone") {
+    ClusterInput input = running();
+    input.advice.pools["u1"] = {.brokers = 4, .replicas = 5};
+    pass(input);
+    pass(input);
+    REQUIRE(input.pools[0].status.autoscaled_replicas == 5);
+    input.environment.now.millis += 1'200'000;
+    pass(input);
+    REQUIRE(input.pools[0].status.autoscaled_replicas == 4);
+    REQUIRE(reason_of(input.pools[0], kScalingBlocked) == "NotStarted");
+}
+
+TEST_CASE("an overload that nothing will relieve is a condition") {
+    ClusterInput input = running();
+    input.advice.pools["u1"] = {0, 4, 4, {kScalingBlocked, "True", "NeedsBalancing", "", "", 0}};
+    pass(input);
+    REQUIRE(reason_of(input.pools[0], kScalingBlocked) == "NeedsBalancing");
+    input.cluster.spec.balancing.mode = "Auto";
+    pass(input);
+    REQUIRE(reason_of(input.pools[0], kScalingBlocked).empty());
+    input.pools[0].spec.drain_node_ids = {2};
+    pass(input);
+    REQUIRE(reason_of(input.pools[0], kScalingBlocked) == "Waiting");
+}
+
 TEST_CASE("a grown claim keeps its size, warns of nothing, and hands it to its replacement") {
     ClusterInput input = running();
     input.pools[0].spec.storage.grow_limit = "2Gi";
@@ -157,7 +189,8 @@ TEST_CASE("a grown claim keeps its size, warns of nothing, and hands it to its r
     REQUIRE(first_broker(input).storage.size == "1280Mi");
     pass(input, {{"demo-brokers-0", "ActionFailed", "forbidden", kClaim}});
     REQUIRE(reason_of(input.pools[0], kGrowthBlocked) == kCannotExpand);
-    input.known.claims[kClaim].size = "1280Mi";
+    REQUIRE(reason_of(input.cluster, "Reconciling").empty());
+    input.known.claims[kClaim].size = input.known.claims[kClaim].capacity = "1280Mi";
     input.advice.pools["u1"] = {};
     REQUIRE(pass(input).status.rollout.phase == "Idle");
     REQUIRE(reason_of(input.pools[0], kGrowthBlocked).empty());
