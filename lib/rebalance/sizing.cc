@@ -209,8 +209,8 @@ std::vector<SizeDecision> decide_sizes(const Snapshot& snapshot, const std::vect
         return {pools.size(), SizeDecision{{"LoadUnknown", doubt}}};
     }
     // A measurement looks back for one window. A longer gap may hide the peak.
-    if (now < memory.seen || now - memory.seen > snapshot.window + policy.patience ||
-        memory.judged != pools) {
+    const Duration gap_max = snapshot.window + std::min(policy.patience, Policy{}.patience);
+    if (now < memory.seen || now - memory.seen > gap_max || memory.judged != pools) {
         memory = {.judged = pools};
     }
     memory.seen = now;

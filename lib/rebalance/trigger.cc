@@ -52,6 +52,7 @@ Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
     add("bytes in", &Figures::bytes_in, policy.floor_bytes);
     add("bytes out", &Figures::bytes_out, policy.floor_bytes);
     add("requests", &Figures::requests, kSlackRequests);
+    highest = std::max(highest, policy.threshold);
     if (std::ranges::all_of(brokers, [](const auto& one) { return one.second.fill.has_value(); })) {
         add("disk fill", [](const Figures& one) { return one.fill.value_or(0); }, kFillFloor);
     }
@@ -144,10 +145,9 @@ BalanceDecision weigh_run(const Snapshot& snapshot, const Policy& policy, const 
     Restrictions leaders = all_resting(snapshot, policy);
     leaders.bytes_max = 0;
     Result<Plan> found = plan(snapshot, Mode::full, {}, leaders);
-    const auto remains = [left = found ? skew_of(found->brokers_after, policy) : skew](auto name) {
-        return left.above_aim.contains(name);
-    };
-    if (helps(found) && std::ranges::none_of(skew.above_threshold, remains)) {
+    const Skew left = found ? skew_of(found->brokers_after, policy) : skew;
+    const auto remains = [&left](auto name) { return left.above_aim.contains(name); };
+    if (helps(found) && left.worst.empty() && std::ranges::none_of(skew.above_threshold, remains)) {
         return {{"Uneven", skew.worst}, std::move(leaders)};
     }
     found = plan(snapshot, Mode::full, {}, allowed);

@@ -76,11 +76,12 @@ Cluster::Cluster(Random& random) : has_racks(random.chance(0.5)) {
             bytes += static_cast<double>(partition.bytes) * kReplicas;
         }
     }
-    const double scale = uniform(random, 0.1, 0.6) * brokers * kLoopBytes / work;
+    const double most = random.chance(0.2) ? 0.2 : 0.6;  // Some clusters are far too large.
+    const double scale = uniform(random, 0.1, most) * brokers * kLoopBytes / work;
     for (Rates& rates : usual) {
         rates = {rates.in * scale, rates.out * scale};
     }
-    disk_bytes = std::llround(bytes / brokers / uniform(random, 0.15, 0.6));
+    disk_bytes = std::llround(bytes / brokers / uniform(random, 0.15, most));
     const double inequality = random.chance(0.5) ? 0.4 : 0;
     for (int i = 0; i < brokers; ++i) {
         add_broker();

@@ -11,6 +11,11 @@ namespace {
 constexpr double kAim = 1.1001;
 constexpr double kThreshold = 1.2;
 
+bool has_busy_loop(const Cluster& cluster) {
+    return std::ranges::any_of(cluster.state.brokers,
+                               [](const auto& one) { return one.second.load.busy > 0.7; });
+}
+
 }  // namespace
 
 void Judge::expect(Check check, bool holds) {
@@ -35,7 +40,7 @@ bool Judge::is_steady_since(int minute) const {
 
 void Judge::tick(bool is_blind) {
     const int now = x_cluster.now;
-    if (now - x_seen > 2 * kWindow) {
+    if (now - x_seen >= 2 * kWindow) {
         x_gap_ended = now;
     }
     x_seen = is_blind ? x_seen : now;
@@ -50,7 +55,11 @@ void Judge::tick(bool is_blind) {
     if (const Rates most = busiest(x_cluster); std::max(most.in, most.out) <= kThreshold) {
         x_even_at = now;
     }
+    if (x_cluster.state.brokers.size() != x_before_run.state.brokers.size()) {
+        x_was_free = false;  // A broker is lost.
+    }
     check_surge();
+    check_idleness();
     if (now % kDay == 0) {
         check_day();
     }
@@ -73,7 +82,8 @@ void Judge::check_surge() {
         return x_cluster.now / kTick == (surge.begin + age) / kTick && !surge.rates.empty();
     };
     const auto is_placed_well = [this] {
-        return busiest(x_cluster).in < kThreshold && fullest(x_cluster) < kThreshold &&
+        return busiest(x_cluster).in < (has_busy_loop(x_cluster) ? kAim : kThreshold) &&
+               fullest(x_cluster) < kThreshold &&
                std::ranges::all_of(
                    x_cluster.state.brokers,
                    [this](const auto& one) { return x_cluster.fill(one.first) < 0.79; });
@@ -97,6 +107,24 @@ void Judge::check_surge() {
     }
 }
 
+void Judge::check_idleness() {
+    const auto brokers = static_cast<double>(x_cluster.state.brokers.size());
+    const double remaining = brokers - (x_cluster.has_racks ? 3 : 1);
+    const bool is_idle =
+        x_setting.scales && remaining >= kReplicas &&
+        std::ranges::all_of(x_cluster.state.brokers, [&](const auto& one) {
+            return std::max(one.second.load.busy.value_or(1), x_cluster.fill(one.first)) * brokers /
+                       remaining <
+                   0.45;
+        });
+    if (!is_idle) {
+        x_needed_at = x_cluster.now;
+    } else if (x_cluster.now - std::max({x_needed_at, x_forgot, x_gap_ended}) ==
+               kDay + (2 * kHour)) {
+        expect(Check::idle, false);
+    }
+}
+
 // On the first day a pool finds its size.
 void Judge::check_day() {
     if (x_setting.scales && x_setting.is_calm && x_cluster.wave > 0 && x_cluster.now > kDay) {
@@ -110,6 +138,11 @@ void Judge::check_day() {
 void Judge::run_begins(Cause cause, const std::vector<Move>& moves) {
     const int now = x_cluster.now;
     const bool is_routine = cause == Cause::skew;
+    // A loop above 70 % is a reason of its own, unless a burst is in the window.
+    if (x_cluster.surge.end == x_cluster.surge.begin + 1 && is_steady_since(now) &&
+        has_busy_loop(x_cluster)) {
+        x_was_even = false;
+    }
     if (is_routine && x_was_free && x_cluster.wave == 0 && !x_setting.data_grows) {
         expect(Check::steady, false);
     }
@@ -156,7 +189,7 @@ void Judge::run_ended() {
         partition.isr = x_cluster.state.partitions.at(name).isr;
         partition.leader = x_cluster.state.partitions.at(name).leader;
     }
-    const Rates after = busiest(x_before_run);
+    const Rates after = busiest(x_before_run, 10e6);  // An excess of 1 MB/s is not worth a move.
     x_mended_at = after.out <= kAim ? x_cluster.now : x_mended_at;
     for (const auto rate : {&Rates::in, &Rates::out}) {
         if (x_could_be_even && before.*rate > kThreshold) {
@@ -169,6 +202,9 @@ void Judge::scales_to(std::int64_t brokers) {
     ++x_scalings;
     if (brokers < std::ssize(x_cluster.state.brokers)) {
         x_was_even = false;
+        if (x_cluster.now - std::exchange(x_needed_at, x_cluster.now) >= kDay) {
+            expect(Check::idle, true);
+        }
         expect(Check::removal, brokers >= 3 &&
                                    x_cluster.now - std::max(x_forgot, x_gap_ended) >= kDay &&
                                    std::ranges::max(x_work) / static_cast<double>(brokers) < 0.5);

@@ -22,6 +22,7 @@ enum class Check {
     removal,
     addition,
     enough,
+    idle,
     growth
 };
 inline constexpr std::array kCheckTexts{
@@ -38,6 +39,7 @@ inline constexpr std::array kCheckTexts{
     "brokers leave only after a measured day with a low peak",
     "brokers come only for a busy loop or a disk that cannot grow",
     "a pool has enough brokers for its daily peak",
+    "a pool that has been idle for a measured day shrinks",
     "a volume grows by a quarter or more, in time and up to its limit",
 };
 
@@ -77,6 +79,7 @@ class Judge {
  private:
     void check_surge();
     void check_day();
+    void check_idleness();
     bool is_steady_since(int minute) const;
 
     const Cluster& x_cluster;
@@ -87,6 +90,7 @@ class Judge {
     int x_gap_ended = 0;
     int x_run_began = -kDay;
     int x_even_at = 0;
+    int x_needed_at = 0;  // the last time at which the pool was not clearly too large
     int x_mended_at = 0;  // the end of the last run that met the aim for bytes out
     int x_copied_at = -kDay;
     int x_scalings = 0;  // today

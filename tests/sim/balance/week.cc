@@ -149,9 +149,10 @@ class Week {
         }
         if (!x_run) {
             state().brokers.insert(std::move(lost));
+            const bool elects = x_random.chance(0.5);
             for (auto& [name, partition] : state().partitions) {
                 partition.isr = partition.replicas;
-                partition.leader = partition.replicas.front();
+                partition.leader = elects ? partition.replicas.front() : partition.leader;
             }
         }
     }

@@ -15,7 +15,7 @@ std::vector<Partition*> hottest_first(Cluster& cluster, double Rates::* rate) {
 
 }  // namespace
 
-Rates busiest(const Cluster& cluster) {
+Rates busiest(const Cluster& cluster, double mean_min) {
     Rates sum;
     Rates most;
     for (const auto& [id, rates] : cluster.traffic()) {
@@ -23,7 +23,11 @@ Rates busiest(const Cluster& cluster) {
         most = {std::max(most.in, rates.in), std::max(most.out, rates.out)};
     }
     const auto count = static_cast<double>(cluster.state.brokers.size());
-    return {most.in * count / sum.in, most.out * count / sum.out};
+    const auto multiple = [&](double Rates::* rate) {
+        const double mean = sum.*rate / count;
+        return 1 + ((most.*rate - mean) / std::max(mean, mean_min));
+    };
+    return {multiple(&Rates::in), multiple(&Rates::out)};
 }
 
 double fullest(const Cluster& cluster) {

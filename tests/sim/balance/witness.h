@@ -5,8 +5,9 @@
 
 namespace millrace::rebalance::weeks {
 
-// The rates of the busiest brokers, as multiples of the means.
-Rates busiest(const Cluster& cluster);
+// The rates of the busiest brokers, as multiples of the means. A mean below mean_min counts as
+// that much, with the same excess.
+Rates busiest(const Cluster& cluster, double mean_min = 0);
 // The fill of the fullest disk, as a multiple of the mean.
 double fullest(const Cluster& cluster);
 
