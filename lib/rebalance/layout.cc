@@ -103,8 +103,7 @@ Placement& Layout::add_placement(const kafka::TopicPartition& name, const Partit
         const std::int64_t* read = find_value(partition.follower_bytes_out, id);
         const Amounts own{{placement.bytes, in, read == nullptr ? 0 : static_cast<double>(*read)}};
         placement.replicas.push_back({&placement, &host, own});
-        placement.leader = placement.replicas.data();
-        host.load = host.load + placement.load_of(placement.replicas.back());
+        host.load = host.load + own;
         ++host.replicas;
         ++topic.replicas[host.index];
         ++topic.total;
@@ -112,7 +111,12 @@ Placement& Layout::add_placement(const kafka::TopicPartition& name, const Partit
             placement.pinned = fmt::format("its replica on broker {} is offline", id);
         }
     }
-    ++placement.replicas.front().host->leaders;
+    const auto leader = std::ranges::find(placement.replicas, partition.leader,
+                                          [](const Replica& one) { return one.host->id; });
+    placement.leader = leader == placement.replicas.end() ? placement.replicas.data() : &*leader;
+    Host& host = *placement.leader->host;
+    host.load = host.load + placement.led;
+    ++host.leaders;
     return placement;
 }
 

@@ -18,7 +18,8 @@ constexpr std::int64_t kStepEffort = 3'000'000;
 
 std::string load_text(const Snapshot& snapshot) {
     const char* source = snapshot.has_traffic ? "estimated from offsets" : "unknown";
-    return fmt::format("{}{}{}", snapshot.is_measured ? "measured" : source,
+    const char* measured = snapshot.load_problem.empty() ? "measured" : "measured only in part";
+    return fmt::format("{}{}{}", snapshot.is_measured ? measured : source,
                        snapshot.load_problem.empty() ? "" : ": ", snapshot.load_problem);
 }
 
@@ -52,7 +53,9 @@ BrokerIds assignment_of(const Placement& placement) {
             std::swap(ids[i], *std::ranges::find(ids, placement.present->replicas[i]));
         }
     }
-    std::swap(ids.front(), *std::ranges::find(ids, placement.leader->host->id));
+    if (placement.may_elect) {
+        std::swap(ids.front(), *std::ranges::find(ids, placement.leader->host->id));
+    }
     return ids;
 }
 
@@ -71,6 +74,11 @@ class Planner {
 
     Plan run() {
         Plan result{.brokers_before = x_layout.figures(), .load = load_text(x_snapshot)};
+        for (Placement* placement : x_largest_first) {
+            if (placement->pinned.empty()) {
+                x_layout.elect(placement->replicas.front());
+            }
+        }
         for (Placement* placement : x_largest_first) {
             if (const std::string why = meet_hard_goals(*placement); !why.empty()) {
                 result.blocked.push_back(fmt::format("{}: {}", placement->name->to_string(), why));

@@ -32,7 +32,8 @@ struct Restrictions {
     bool excludes(std::string_view topic) const;
 };
 
-// What one broker has while the preferred leaders lead. Rates are per second.
+// What one broker has: before a plan with the present leaders, and after it with the preferred ones.
+// Rates are per second.
 struct Figures {
     std::int64_t replicas = 0;
     std::int64_t leaders = 0;
@@ -57,7 +58,7 @@ struct Plan {
     std::int64_t bytes = 0;         // to copy between brokers
     // Each of these alone has a higher rate than a balanced broker may have.
     std::vector<kafka::TopicPartition> too_hot{};
-    // "measured", "estimated from offsets" or "unknown", and after a colon what is missing.
+    // "measured", "measured only in part", "estimated from offsets" or "unknown", and after a colon what is missing.
     std::string load{};
 };
 

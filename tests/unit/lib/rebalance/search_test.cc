@@ -252,6 +252,19 @@ TEST_CASE("loop shares and fills are predicted for more and for fewer brokers") 
     REQUIRE(left.at(1).busy.value_or(0) == Approx(0.8));
 }
 
+TEST_CASE("the load lies with the present leader until a plan elects the preferred one") {
+    Snapshot snapshot = cluster(2, {{{0, 1}, 1, 0, 10}, {{1, 0}, 1, 0, 10}});
+    snapshot.partitions[at(1)].leader = 0;
+    snapshot.brokers[0].load.busy = 0.8;
+    REQUIRE(figures_of(snapshot).at(0).bytes_out == 20 * kMB);
+    const Plan made = planned(snapshot);
+    REQUIRE(made.moves == std::vector<Move>{{at(1), {1, 0}, {1, 0}}});
+    REQUIRE(made.brokers_after.at(0).busy.value_or(0) == Approx(0.4));
+    const Plan excluded = planned(snapshot, {{"t"}});
+    REQUIRE(excluded.moves.empty());
+    REQUIRE(excluded.after == excluded.before);
+}
+
 TEST_CASE("a plan says where its load comes from") {
     REQUIRE(planned(cluster(1, {})).load == "measured");
     REQUIRE(planned({.has_traffic = true}).load == "estimated from offsets");
