@@ -83,10 +83,13 @@ std::optional<Space> space_of(const admin::LogDirectory& directory) {
 Status take_sizes(std::int32_t id, const Result<admin::LogDirectories>& described,
                   Snapshot& snapshot) {
     const std::string what = fmt::format("log directories of broker {}", id);
+    bool has_open = false;
     for (const auto& [path, directory] : TRY(with_context(what, described, Errc::conflict))) {
         if (!directory) {
             continue;
         }
+        has_open |= !directory->is_cordoned;
+        snapshot.brokers[id].is_cordoned = !has_open;
         if (const std::optional<Space> space = space_of(*directory)) {
             snapshot.brokers[id].spaces.push_back(*space);
         }

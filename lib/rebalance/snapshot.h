@@ -59,6 +59,7 @@ struct Broker {
     Load load{};                  // over the window
     Load recent{};                // over a fifteenth of the window
     Duration covered{};           // how much of the window all of `load` covers
+    bool is_cordoned = false;     // none of its log directories is to get new replicas
 };
 
 struct Partition {

@@ -23,7 +23,8 @@ void choose_partitions(auto& topics, const std::optional<Partitions>& partitions
 }
 
 LogDirectory directory_in(DescribeLogDirsResponse::LogDir&& row) {
-    LogDirectory directory{row.total_bytes, row.usable_bytes, row.reserve_bytes, {}};
+    LogDirectory directory{
+        row.total_bytes, row.usable_bytes, row.reserve_bytes, {}, row.is_cordoned};
     for (auto& [at, log] : each_partition<LogDirectory::Log>(row.topics)) {
         directory.logs.emplace_back(std::move(at), *std::move(log));  // a log has no error code
     }
@@ -122,7 +123,9 @@ Call<LogDirectories> describe_log_dirs(BrokerId broker, const std::optional<Part
         return each_row<LogDirectory>(got.results, &DescribeLogDirsResponse::LogDir::log_dir,
                                       directory_in);
     };
-    return make_call<LogDirectories>(broker, std::move(request), read);
+    return make_call<LogDirectories>(broker, std::move(request), read)
+        .versions({0, with_bucket ? DescribeLogDirsRequest::kMaxVersion
+                                  : kDefaultMaxVersion<DescribeLogDirsRequest>});
 }
 
 // The request names no topics, so the answer lists no logs.

@@ -42,6 +42,7 @@ struct LogDirectory {
     std::int64_t usable_bytes = -1;
     std::int64_t reserve_bytes = -1;
     std::vector<std::pair<TopicPartition, Log>> logs;
+    bool is_cordoned = false;  // known only with `with_bucket`
 };
 // By path. A directory that is offline is a refusal.
 using LogDirectories = Each<std::string, LogDirectory>;

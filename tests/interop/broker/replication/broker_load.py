@@ -162,7 +162,8 @@ def changes(rig):
         wait(lambda: values_of(site.topics()["moved"], "replica_nodes") == [[broker.id for broker in brokers]] and site.is_in_sync(),
              "the move ends")
 
-    for what, change in {"a move": lambda: move(second), "a further replica": lambda: move(second, first), "a restart": site.restart}.items():
+    for what, change in {"a move": lambda: move(second), "a further replica": lambda: move(second, first),
+                         "a restart": site.restart}.items():
         began = time.monotonic()
         change()
         rig.checks.check(f"{what} counts nothing", not any(rates_of(site).values()))
