@@ -21,6 +21,8 @@ SIZE, LIMIT = "1Gi", "1280Mi"
 WINDOW_SECONDS = 6
 CONFIG = {"millrace.load.window.ms": 1000 * WINDOW_SECONDS, "log.retention.check.interval.ms": 1000, "offsets.topic.num.partitions": 3,
           "group.initial.rebalance.delay.ms": 0}
+# A loop that waits for a CPU counts as busy, so other work of this machine could reach the default marks.
+HIGH_MARKS = {"scaleUpBusyPercent": 100, "scaleDownBusyPercent": 90}
 MACHINES = [f"node{number + 1}" for number in range(NODES)]
 
 
@@ -76,7 +78,8 @@ class Balance:
             {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": CLASS}, "allowVolumeExpansion": True,
              "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"},
             *map(self.volume, MACHINES), resource("CoordinatorEnsemble", "zoo", members=1),
-            resource("KafkaCluster", CLUSTER, ensembleRef={"name": "zoo"}, config=CONFIG, balancing={"afterSeconds": WINDOW_SECONDS}),
+            resource("KafkaCluster", CLUSTER, ensembleRef={"name": "zoo"}, config=CONFIG,
+                     balancing={"afterSeconds": WINDOW_SECONDS, **HIGH_MARKS}),
             resource("BrokerPool", POOL, clusterRef={"name": CLUSTER}, autoscale={"min": 3, "max": 6},
                      storage={"size": SIZE, "storageClass": CLASS}),
             resource("KafkaTopic", TOPIC, clusterRef={"name": CLUSTER}, partitions=6, replicas=3))
@@ -133,7 +136,7 @@ class Balance:
 
         wait("the pool asks for a fourth broker", has_decided)
         reason = self.reason(journal, "Overloaded")
-        self.balancing(scaleUpBusyPercent=None, scaleDownBusyPercent=None)
+        self.balancing(**HIGH_MARKS)
         self.kill_operator_during(journal, f"{CLUSTER}-scale-up")
         wait("the new broker is filled", lambda: 3 in self.space.get("kcl", CLUSTER)["status"]["balancedIds"])
         assert self.hosts("--topic", HOT) == {0, 1, 2, 3} and len(self.space.pods("broker")) == 4
