@@ -172,7 +172,7 @@ function rebalanceView(name) {
     );
   });
   const view = (/** @type {Routes["rebalance"]} */ plan) => [
-    plan.before && h("div", { key: "figures", id: "planned-brokers" }, beforeAndAfter(plan)),
+    plan.before && h("section", { key: "figures", id: "planned-brokers" }, beforeAndAfter(plan)),
     list.view(plan.moves, [
       { title: "Partition", class: "name", cell: (one) => [link(address(["topics", one.topic]), one.topic), muted(`-${one.partition}`)] },
       { title: "From brokers", cell: (one) => code(one.from.join(", ")) },
