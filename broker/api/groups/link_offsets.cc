@@ -126,10 +126,9 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
         if (!work.commits.contains(own.at)) {
             const auto* now = x_services.metadata.partition(limit.topic, limit.partition);
-            const std::int32_t then = own.leader_epoch;  // 0 after a reset
             return own.linked <= limit.offset &&
-                   (then <= 0 || now == nullptr ||
-                    then / log::kCutOverStep >= now->leader_epoch / log::kCutOverStep);
+                   (own.leader_epoch <= 0 || now == nullptr ||
+                    own.leader_epoch / log::kCutOverStep >= now->leader_epoch / log::kCutOverStep);
         }
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
         const auto index = static_cast<std::size_t>(home.partition.value());
@@ -243,7 +242,7 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
         std::move(open).wait([self = shared_from_this(), work] { self->write_queue(work); });
     }
 
-    // At a cut-over, finished records count only beyond the limit, which a summary does not tell.
+    // At a cut-over, delivered records count only beyond the limit, which a summary does not tell.
     void read_state(const std::shared_ptr<Work>& work, const kafka::TopicPartition& at,
                     const share_state::Request& request, const std::function<void()>& done) {
         using share_state::Operation;
@@ -258,11 +257,12 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
             work->note(got.error);
             position.own.offset = got.state.start_offset;
             position.has_finished = got.state.delivery_complete_count > 0;
-            position.own.leader_epoch = is_cut_over ? got.state.leader_epoch : -1;
             if (request.operation == Operation::read) {  // its answer has no count and no epoch
                 position.own.leader_epoch = request.state.leader_epoch;
-                position.has_finished = finished_end(got.state) > x_limits.at(at).offset;
-            } else if (is_cut_over && position.has_finished) {
+                position.has_finished =
+                    !got.state.batches.empty() &&
+                    got.state.batches.back().last_offset >= x_limits.at(at).offset;
+            } else if (is_cut_over && position.own.offset >= 0) {
                 return read_state(work, at, {Operation::read, request.key, got.state}, done);
             }
             done();

@@ -120,7 +120,9 @@ class BrokerLinks final : public LinkService {
             return client.submit(std::move(request), std::move(done));
         }
         const auto load = [=, &client, end = own->start_offset](const share_state::Outcome& old) {
-            const bool waits = old.error != ErrorCode::none || finished_end(old.state) > end;
+            const bool waits =
+                old.error != ErrorCode::none || old.state.start_offset > end ||
+                (!old.state.batches.empty() && old.state.batches.back().last_offset >= end);
             waits ? done({ErrorCode::coordinator_not_available}) : client.submit(request, done);
         };
         client.submit({summarize, request.key}, [=, &client, floor = own->epoch](const auto& got) {

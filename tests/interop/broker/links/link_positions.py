@@ -264,7 +264,15 @@ def finished_beyond_the_end(sites):
 
 
 def consumed_with_state_down(sites):
-    shortened_mirror(sites, unfinished=0, state_on=0)
+    west, link = fail_over_shortened(sites, unfinished=1, state_on=0)
+    fill(west, 15)
+    west.start()
+    check_late_lowering(west, link)
+
+
+def check_late_lowering(west, link):
+    link.wait(lambda: "may skip" not in link.run("status"), "the positions are lowered")
+    checks.equal("the lowered queue skips nothing", [work(link, west, 1), work(link, west, 1)], [9, 10])
 
 
 def fetch_before_the_lowering(sites):
@@ -276,8 +284,7 @@ def fetch_before_the_lowering(sites):
                                                                       max_records=5, batch_size=5))
     checks.equal("the queue waits until it is lowered", values_of(early, "first_offset"), [])
     west.start()
-    link.wait(lambda: "may skip" not in link.run("status"), "the positions are lowered")
-    checks.equal("and then skips nothing", [work(link, west, 1), work(link, west, 1)], [9, 10])
+    check_late_lowering(west, link)
 
 
 def queue_state_down(sites):
