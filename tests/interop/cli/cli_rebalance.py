@@ -46,12 +46,36 @@ def interrupt(cluster, checks):
     cluster.topics("--create", "--topic", "slow", "--replica-assignment", "0")
     subprocess.run(["kcat", "-P", "-b", cluster.addresses, "-t", "slow", "-X", "batch.num.messages=10"],
                    input=(b"x" * 1000 + b"\n") * 5000, check=True, timeout=60)
-    with subprocess.Popen(command(cluster, "--remove-brokers", "0", "--throttle", "1", "--execute")) as process:
+    with subprocess.Popen(command(cluster, "--remove-brokers", "0", "--throttle", "1", "--execute"), stdout=subprocess.PIPE, text=True) as process:
         moves = holds_within(lambda: "slow-0" in cluster.tool("kafka-reassign-partitions.sh", "--list").stdout, PROGRESS_SECONDS, 0.1)
         expect(cluster, checks, "--leaders", 1, "slow-0 is being reassigned")
         process.terminate()
+        printed = process.communicate(timeout=60)[0]
+    checks.check("a throttle below the inflow is pointed out", cluster.java or "may never end" in printed, printed)
     checks.check("a signal ends a throttled move", moves and process.returncode == 128 + signal.SIGTERM, process)
     rests_on(cluster, checks, "slow", "0")
+
+
+def spread_readers(cluster, checks):
+    """Leaders are even by their number, but broker 0 serves all reads, to readers that commit nothing."""
+    cluster.topics("--create", "--topic", "hot", "--replica-assignment", ",".join(["0:1:2"] * 3 + ["1:2:0", "2:0:1"] * 3))
+    kcat = ["kcat", "-b", cluster.addresses, "-t", "hot"]
+    for partition in "012":
+        subprocess.run([*kcat, "-P", "-p", partition, "-X", "batch.num.messages=10"], input=(b"x" * 1000 + b"\n") * 5000,
+                       check=True, timeout=60)
+    shown = []
+
+    def plans_elections():
+        subprocess.run([*kcat, "-C", "-e", "-q", "-X", "fetch.wait.max.ms=10"], stdout=subprocess.DEVNULL, check=True, timeout=60)
+        shown[:] = [subprocess.run(command(cluster), text=True, capture_output=True, timeout=120).stdout]
+        return sorted(re.findall(r"hot-[012]: 0,1,2 -> (\d)", shown[0])) == ["1", "2"]
+
+    checks.check("each broker is to lead one hot partition", holds_within(plans_elections, PROGRESS_SECONDS, 0.1), shown)
+    for pattern in (", 0 B to copy", "The load is measured", r"\n2 +before +9 +3 ", r"\n2 +after +9 +3 "):
+        checks.check(f"the plan shows {pattern}", re.search(pattern, shown[0]), shown)
+    cluster.topics("--delete", "--topic", "hot")
+    checks.check("the topic is deleted", holds_within(
+        lambda: json.loads(cluster.brokers[0].admin("/v1/restart-risk?brokers=0"))["replicas"] == 0, PROGRESS_SECONDS, 0.1))
 
 
 def walk(cluster, checks, program):
@@ -64,6 +88,7 @@ def walk(cluster, checks, program):
     expect(cluster, checks, "--add-brokers 7", 1, "broker 7 is not registered")
     expect(cluster, checks, "--remove-brokers 0,1 --execute", 1, "orders-0: it has 2 replicas and 1 brokers would remain")
     expect(cluster, checks, "", 0, "Nothing was changed")
+    expect(cluster, checks, "", 0, "The load is estimated" if cluster.java else "The load is measured")
     rests_on(cluster, checks, "orders", "01")
     with RecordLoad(program, cluster.addresses, "orders", PARTITIONS, cluster.folder / "orders", writer=RecordLoad.ORDERED_WRITER) as load:
         load.wait_for(100, PROGRESS_SECONDS)
@@ -87,6 +112,8 @@ def main(binaries, program, *java):
     with tempfile.TemporaryDirectory(prefix="rebalance-") as folder:
         with Cluster(binaries, folder, ["replica.fetch.max.bytes=200000"], [int(number) for number in java], jars) as cluster:
             cluster.start(0)
+            if not java:
+                spread_readers(cluster, checks)
             walk(cluster, checks, program)
             if checks.failures:
                 print(cluster.report())
