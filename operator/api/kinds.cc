@@ -166,7 +166,7 @@ Kind pool_kind() {
                         "clusterRef cannot change: the brokers hold the data of their cluster"},
                        kTakeOverHasClaims,
                        {"!has(self.autoscale) || !has(oldSelf.autoscale) || "
-                        "self.replicas in [1, oldSelf.replicas]",
+                        "self.replicas in [1, oldSelf.replicas, self.autoscale.max]",
                         "replicas has no effect with autoscale: change autoscale.min or max"},
                        {"!has(self.storage) || !has(self.storage.autoGrow) || "
                         "self.storage.type != 'Ephemeral'",

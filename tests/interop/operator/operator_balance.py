@@ -181,6 +181,7 @@ class Balance:
         assert (self.pool()["autoscaledReplicas"], self.pool()["nodeIds"]) == (2, [0, 1])
         self.refused("demo", "to remove autoscale", autoscale=None)
         self.refused("demo/scale", "no effect with autoscale", replicas=5)
+        self.api.patch(POOLS, "demo", replicas=2)  # The maximum is a guard for a rollback.
 
     def scale_up(self):
         self.can_schedule = False
