@@ -192,6 +192,9 @@ std::string sizing_doubt(const Snapshot& snapshot, const std::vector<Pool>& pool
     for (const Pool& pool : pools) {
         for (const std::int32_t id : pool.brokers) {
             const Broker* broker = find_value(snapshot.brokers, id);
+            if (broker != nullptr && broker->is_cordoned) {
+                return fmt::format("broker {} is cordoned", id);
+            }
             if (snapshot.load_problem.empty() &&
                 (broker == nullptr || !broker->load.busy || broker->spaces.empty())) {
                 return fmt::format("broker {} has not reported its load and its disks", id);

@@ -101,10 +101,11 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& p
     if (now >= next_plan) {
         Restrictions allowed = all_resting(snapshot, policy);
         const Result<Plan> found = plan(snapshot, Mode::full, {}, allowed);
-        const bool relieves = found && std::ranges::any_of(brokers, [&found](const auto& one) {
-                                  return one.second.fill > kFillMark &&
-                                         found->brokers_after.at(one.first).fill < one.second.fill;
-                              });
+        const bool relieves =
+            found && std::ranges::any_of(brokers, [&found](const auto& one) {
+                return one.second.fill > kFillMark &&
+                       value_or(found->brokers_after, one.first, {}).fill < one.second.fill;
+            });
         // If a whole cluster has no room, asking again soon finds none either.
         const bool is_futile = found && !relieves && snapshot.load_problem.empty();
         next_plan = now + (is_futile ? policy.hour() : policy.patience);
@@ -113,7 +114,7 @@ std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& p
         }
     }
     return {{{"DiskFull",
-              full + (brokers.at(id).fill > kFillMark
+              full + (value_or(brokers, id, {}).fill.value_or(1) > kFillMark
                           ? "; no plan has found enough room, so add disk space or brokers"
                           : "; its other disks have room, so create a Rebalance of mode Disks")}}};
 }
