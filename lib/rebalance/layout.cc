@@ -64,19 +64,23 @@ void Layout::add_hosts(const Snapshot& snapshot, Mode mode, const BrokerIds& nam
     for (const auto& [name, partition] : snapshot.partitions) {
         ids.insert(partition.replicas.begin(), partition.replicas.end());
     }
+    // A cordoned broker gets nothing unless it is named, and does not count once it is empty.
     for (const auto& [id, broker] : snapshot.brokers) {
-        ids.insert(id);
+        if (!broker.is_cordoned || contains(named, id)) {
+            ids.insert(id);
+        }
     }
     std::map<std::string, std::size_t> racks;
     for (const std::int32_t id : ids) {
         const std::size_t index = x_hosts.size();
         Host& host = x_hosts.emplace_back(id, index, index, find_value(snapshot.brokers, id));
         host.leaves = mode == Mode::remove && contains(named, id);
-        host.is_target =
-            host.stays() && mode != Mode::leaders && (mode != Mode::add || contains(named, id));
         if (host.broker == nullptr) {
             continue;
         }
+        host.is_target = mode == Mode::add
+                             ? contains(named, id)
+                             : mode != Mode::leaders && !host.leaves && !host.broker->is_cordoned;
         if (!host.broker->rack.empty()) {
             host.rack = racks.emplace(host.broker->rack, index).first->second;
         }

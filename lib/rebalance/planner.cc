@@ -13,8 +13,8 @@ namespace planning {
 namespace {
 
 constexpr double kTopicWeight = 0.05;
-constexpr std::int64_t kEffortMax = 55'000'000;
-constexpr std::int64_t kStepEffort = 3'000'000;
+constexpr std::int64_t kEffortMax = 45'000'000;
+constexpr std::int64_t kStepEffort = 1'500'000;
 
 std::string load_text(const Snapshot& snapshot) {
     const char* source = snapshot.has_traffic ? "estimated from offsets" : "unknown";
@@ -128,6 +128,8 @@ class Planner {
     // the effort is spent.
     void balance() {
         Search search(x_layout, x_largest_first);
+        const auto by_name =
+            x_layout.placements() | std::views::transform([](Placement& one) { return &one; });
         for (bool goes_on = true; goes_on && x_layout.effort() < kEffortMax;) {
             goes_on = repeat([&] { return search.change_leaders(); });
             if (moves_freely()) {
@@ -139,9 +141,8 @@ class Planner {
                 goes_on |= repeat([&] { return search.repack(); });
             }
             goes_on |= moves_freely() && (even_out_replicas(false) || even_out_replicas(true));
-            goes_on |= repeat([this] {
-                return sweep(x_largest_first,
-                             [this](Replica& one) { return even_out_leaders(one); });
+            goes_on |= repeat([&] {
+                return sweep(by_name, [this](Replica& one) { return even_out_leaders(one); });
             });
         }
     }
@@ -245,12 +246,15 @@ class Planner {
     bool move_for_counts(Replica& replica, const std::vector<Host*>& targets, bool may_trade) {
         const Amounts moved = replica.of->load_of(replica);
         Host* best = nullptr;
-        std::pair best_rank(0.0, HUGE_VAL);
+        std::pair best_rank(0.0, 0.0);
         for (Host* to : targets) {
             const auto [of_all, of_topic] = x_layout.count_gain(replica, *to);
+            if (of_all + of_topic <= 0 || (!may_trade && std::min(of_all, of_topic) < 0)) {
+                continue;
+            }
             const std::pair rank(of_all + of_topic, -fullness(*replica.of, *to));
-            if (rank > best_rank && (may_trade || std::min(of_all, of_topic) >= 0) &&
-                x_layout.allows(replica, *to) && x_layout.gain(*replica.host, *to, moved) >= 0) {
+            if (rank > best_rank && x_layout.allows(replica, *to) &&
+                x_layout.gain(*replica.host, *to, moved) >= 0) {
                 best = to;
                 best_rank = rank;
             }

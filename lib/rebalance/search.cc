@@ -125,15 +125,15 @@ class Repacking {
 
 }  // namespace
 
-Search::Search(Layout& layout, std::vector<Placement*> movable)
-    : x_layout(layout), x_heaviest_first(std::move(movable)) {
-    std::ranges::sort(x_heaviest_first, {}, [&layout](const Placement* one) {
+Search::Search(Layout& layout, const std::vector<Placement*>& movable) : x_layout(layout) {
+    std::vector<std::pair<double, Placement*>> weighed;
+    for (Placement* one : movable) {
         const Amounts copy{{one->bytes, one->leader->own[bytes_in]}};
-        return std::pair(-layout.weight(copy + one->led), one);
-    });
-    for (const Placement* one : x_heaviest_first) {
-        x_move_bytes += kMoveShare * one->bytes / static_cast<double>(x_heaviest_first.size());
+        weighed.emplace_back(-layout.weight(copy + one->led), one);
+        x_move_bytes += kMoveShare * one->bytes / static_cast<double>(movable.size());
     }
+    std::ranges::sort(weighed);
+    std::ranges::copy(weighed | std::views::values, std::back_inserter(x_heaviest_first));
 }
 
 double Search::gain_min(const Amounts& moved) const {

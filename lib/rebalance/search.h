@@ -8,7 +8,7 @@ namespace millrace::rebalance::planning {
 class Search {
  public:
     // movable: the partitions that are not pinned.
-    Search(Layout& layout, std::vector<Placement*> movable);
+    Search(Layout& layout, const std::vector<Placement*>& movable);
 
     // Changes single leaders, and then chains in which each broker hands a leadership to the next.
     bool change_leaders();

@@ -265,6 +265,14 @@ TEST_CASE("the load lies with the present leader until a plan elects the preferr
     REQUIRE(excluded.after == excluded.before);
 }
 
+TEST_CASE("a cordoned broker is filled only if it is named") {
+    Snapshot snapshot = cluster(2, {{{0}, 100}, {{0}, 100}});
+    snapshot.brokers[1].is_cordoned = true;
+    REQUIRE(figures_of(snapshot).size() == 1);
+    REQUIRE(planned(snapshot).moves.empty());
+    REQUIRE(plan(snapshot, Mode::add, {1})->moves.size() == 1);
+}
+
 TEST_CASE("a plan says where its load comes from") {
     REQUIRE(planned(cluster(1, {})).load == "measured");
     REQUIRE(planned({.has_traffic = true}).load == "estimated from offsets");
