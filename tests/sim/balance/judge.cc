@@ -46,8 +46,9 @@ void Judge::tick(bool is_blind) {
     x_seen = is_blind ? x_seen : now;
     double& work = x_work.at(static_cast<std::size_t>(now % kDay / kTick));
     work = 0;
+    const bool is_burst = x_cluster.surge.end == x_cluster.surge.begin + 1 && !is_steady_since(now);
     for (const auto& [id, broker] : x_cluster.state.brokers) {
-        work += broker.load.busy.value_or(0);
+        work += is_burst ? 0 : broker.load.busy.value_or(0);
     }
     if (!x_setting.is_calm && !is_steady_since(x_run_began)) {
         x_was_free = false;
@@ -110,12 +111,18 @@ void Judge::check_surge() {
 void Judge::check_idleness() {
     const auto brokers = static_cast<double>(x_cluster.state.brokers.size());
     const double remaining = brokers - (x_cluster.has_racks ? 3 : 1);
+    // The smallest disk may have to take an equal share.
+    double mean_bytes = 0;
+    for (const auto& [id, broker] : x_cluster.state.brokers) {
+        mean_bytes += static_cast<double>(broker.spaces.front().log_bytes) / brokers;
+    }
     const bool is_idle =
         x_setting.scales && remaining >= kReplicas &&
         std::ranges::all_of(x_cluster.state.brokers, [&](const auto& one) {
-            return std::max(one.second.load.busy.value_or(1), x_cluster.fill(one.first)) * brokers /
-                       remaining <
-                   0.45;
+            const auto size = static_cast<double>(one.second.spaces.front().total_bytes);
+            const double most = std::max(
+                {one.second.load.busy.value_or(1), x_cluster.fill(one.first), mean_bytes / size});
+            return most * brokers / remaining < 0.45;
         });
     if (!is_idle) {
         x_needed_at = x_cluster.now;
