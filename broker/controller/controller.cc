@@ -381,9 +381,9 @@ ControlEffects Controller::topic_read(const std::string& topic,
     }
     x_context.topic_reads.erase(topic);
     // Each later epoch counts once, so that a znode with a wrong one cannot cause elections for ever.
-    if (view && latest_controller_epoch(*view) > std::max(x_context.epoch, x_successor_epoch)) {
-        x_successor_epoch = latest_controller_epoch(*view);
-        moved(fmt::format("the controller of epoch {} has changed {}", x_successor_epoch, topic));
+    if (const std::int32_t epoch = view ? latest_controller_epoch(*view) : 0;
+        epoch > x_context.epoch && x_successor_epochs.insert(epoch).second) {
+        moved(fmt::format("the controller of epoch {} has changed {}", epoch, topic));
         return finish();
     }
     if (view) {

@@ -138,8 +138,8 @@ class Controller {
     void write_finished(const Pending& write, zk::ErrorCode error);
 
     std::int32_t x_controller_id = -1;
-    std::int32_t x_last_controller_id = -1;  // stays while there is none
-    std::int32_t x_successor_epoch = 0;      // the latest one for which this broker has resigned
+    std::int32_t x_last_controller_id = -1;     // stays while there is none
+    std::set<std::int32_t> x_successor_epochs;  // this broker has resigned for them
     bool x_topics_read = false;
     bool x_is_step_due = false;
 

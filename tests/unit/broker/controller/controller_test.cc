@@ -243,6 +243,9 @@ TEST_CASE("a controller resigns when it reads the state of a successor, but once
     cluster.run();
     one.take(one.controller.topic_read("other", view));
     REQUIRE(one.controller.is_active());
+    view.states[0].controller_epoch = 6;
+    one.take(one.controller.topic_read("other", view));
+    REQUIRE_FALSE(one.controller.is_active());
 }
 
 TEST_CASE("producer ids are given in blocks of a thousand, each once") {
