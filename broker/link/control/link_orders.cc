@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-
 #include <array>
+
 #include "broker/link/model/topic_status.h"
 
 namespace millrace::broker::link {
@@ -203,6 +203,12 @@ Result<OrderPlan> plan_deletion(const LinkContext& link, const std::vector<Mirro
             "the link {} still has mirror topics: {}. To keep them, promote the link or fail it over "
             "first; to be rid of them, pause the link and delete them",
             link.name, summary_of(mirrors)));
+    }
+    if (std::ranges::any_of(topics, [](const auto& topic) { return topic.record->owes_limits; })) {
+        return refuse_order(fmt::format(
+            "the link {} has yet to lower the positions of some groups or queues, which would skip "
+            "new records without it. Start the brokers that are down, if need be with empty disks",
+            link.name));
     }
     plan.change_link = [](LinkRecord& record) {
         record.phase = std::max(record.phase, LinkPhase::promoted);

@@ -36,8 +36,7 @@ void add_owed_limits(const LinkContext& link, LinkStatus& status) {
         status.problems.push_back(
             {"groups",
              "some groups or queues had no working coordinator at the cut-over; start its broker. "
-             "Their positions are then lowered to the end of the copy. If the link is deleted before "
-             "that, they may skip new records"});
+             "Their positions are then lowered to the end of the copy, or they may skip new records"});
     }
 }
 

@@ -273,6 +273,7 @@ def consumed_with_state_down(sites):
 def check_late_lowering(west, link):
     link.wait(lambda: "may skip" not in link.run("status"), "the positions are lowered")
     checks.equal("the lowered queue skips nothing", [work(link, west, 1), work(link, west, 1)], [9, 10])
+    link.run("delete")
 
 
 def fetch_before_the_lowering(sites):
@@ -283,6 +284,7 @@ def fetch_before_the_lowering(sites):
     early = west.router.until("it fetches", lambda: worker.in_session("ShareFetch", PLACE, 0, max_wait_ms=3000, min_bytes=1,
                                                                       max_records=5, batch_size=5))
     checks.equal("the queue waits until it is lowered", values_of(early, "first_offset"), [])
+    checks.check("the link stays until then", "has yet to lower" in link.run("delete", status=1))
     west.start()
     check_late_lowering(west, link)
 
