@@ -25,6 +25,8 @@ class Links {
 
     // Whether the topic belongs to a link and has not been promoted.
     virtual bool is_mirror(const std::string& topic) const = 0;
+    // The lowest leader epoch that the topic may have. After a cut-over, its own epochs begin there.
+    virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
     // The mirror partitions that this broker leads.
     virtual kafka::ReportMirrorsResponse report() = 0;
     virtual void leader_changed(replica::Partition& partition) = 0;

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/links.h"
 #include "broker/drivers/share_service.h"
 #include "lib/base/collections.h"
 #include "lib/kafka/link_positions.h"
@@ -125,10 +126,9 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     // A queue has no commits, so the link must have set it, or a leader of the mirror loaded it.
     bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
         if (!work.commits.contains(own.at)) {
-            const auto* now = x_services.metadata.partition(limit.topic, limit.partition);
             return own.linked <= limit.offset &&
-                   (own.leader_epoch <= 0 || now == nullptr ||
-                    own.leader_epoch / log::kCutOverStep >= now->leader_epoch / log::kCutOverStep);
+                   (own.leader_epoch <= 0 || x_services.links == nullptr ||
+                    own.leader_epoch >= x_services.links->epoch_floor(limit.topic));
         }
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);
         const auto index = static_cast<std::size_t>(home.partition.value());

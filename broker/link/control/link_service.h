@@ -29,7 +29,6 @@ class LinkService : public api::Links, public server::NodeFeature {
     // The settings of a topic have been read. apply gives them to its logs, which need set_role.
     virtual void settings_changed(const std::string& topic, const std::function<void()>& apply) = 0;
     virtual void set_role(const std::string& topic, log::LogConfig& config) const = 0;
-    virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
     // Passes on the request of a queue's leader, unless a cut-over has yet to lower that queue.
     virtual void submit(share_state::Request request, api::ShareStateClient::Done done) = 0;
 };
