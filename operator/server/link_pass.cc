@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 
 #include "lib/base/collections.h"
@@ -231,9 +233,15 @@ class LinkPass : public std::enable_shared_from_this<LinkPass> {
             }
         }
         kafka::alter_link(x_brokers->client(), std::move(request),
-                          [self = shared_from_this()](const Result<kafka::LinkChange>& change) {
-                              self->take_answer(change ? Status() : fail(change.error()));
-                          });
+                          std::bind_front(&LinkPass::take_change, shared_from_this()));
+    }
+
+    void take_change(const Result<kafka::LinkChange>& change) {
+        if (change && !change->note.empty()) {
+            const std::string note = fmt::format("{:.1000}", change->note);
+            record_event(x_world, *x_object, reconcile::Announce{true, "LinkChanged", note});
+        }
+        take_answer(change ? Status() : fail(change.error()));
     }
 
     void take_answer(const Status& answer) {

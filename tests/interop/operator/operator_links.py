@@ -231,6 +231,7 @@ class Git(Life):
         self.wait_copy("a", "first", "second", "trial")
         assert self.change("Mirroring", attach=[{"topics": "a,b,_schemas", "setAsideTail": True}])["attached"] == ["a,b,_schemas"]
         self.wait_copy("a", "first", "second", "third")
+        self.wait(lambda: "It sets aside 1 offset" in str(self.cluster.items("events")), "an Event has the count")
 
 
 def up():
