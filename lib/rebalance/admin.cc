@@ -57,6 +57,8 @@ Status take_metadata(const kafka::MetadataResponse& response, Snapshot& snapshot
             Partition& partition = snapshot.partitions[{name, PartitionId(row.partition_index)}];
             partition.leader = row.leader_id;
             partition.isr = row.isr_nodes;
+            partition.offline = row.offline_replicas;
+            std::erase_if(partition.offline, [&](auto id) { return contains(partition.isr, id); });
             if (!partition.is_reassigning) {
                 partition.replicas = row.replica_nodes;
             }

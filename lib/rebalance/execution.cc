@@ -106,13 +106,15 @@ std::int64_t throttled_inflow(const Snapshot& snapshot, const std::vector<Move>&
     return most;
 }
 
-// Whether a replica on a running broker is out of sync, although its partition is not being moved.
+// Whether a replica that could catch up is out of sync, although its partition is not being moved.
 bool others_lag(const Snapshot& snapshot) {
     return std::ranges::any_of(snapshot.partitions, [&snapshot](const auto& entry) {
         const Partition& one = entry.second;
-        return !one.is_reassigning && std::ranges::any_of(one.replicas, [&](std::int32_t id) {
-            return !contains(one.isr, id) && snapshot.brokers.contains(id);
-        });
+        const auto lags = [&](std::int32_t id) {
+            return !contains(one.isr, id) && !contains(one.offline, id) &&
+                   snapshot.brokers.contains(id);
+        };
+        return !one.is_reassigning && one.leader >= 0 && std::ranges::any_of(one.replicas, lags);
     });
 }
 

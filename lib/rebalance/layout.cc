@@ -111,7 +111,7 @@ Placement& Layout::add_placement(const kafka::TopicPartition& name, const Partit
         ++host.replicas;
         ++topic.replicas[host.index];
         ++topic.total;
-        if (host.broker == nullptr && !host.leaves) {
+        if ((host.broker == nullptr || contains(partition.offline, id)) && !host.leaves) {
             placement.pinned = fmt::format("its replica on broker {} is offline", id);
         }
     }

@@ -52,7 +52,7 @@ struct Host {
     const Broker* broker = nullptr;  // null: it is not registered
     bool leaves = false;
     bool is_target = false;  // it may get replicas
-    Room room{};             // What leaves frees none: it may leave last
+    Room room{};             // Replicas that leave free none, because they may leave last
     double capacity = 0;     // bytes that its logs can have; 0 if that is unknown
     double overfill = 0;     // bytes that must leave to bring its disks down to their marks
     double extra_share = 0;  // bytes above the mean that it has when all disks are equally full

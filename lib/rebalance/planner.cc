@@ -195,7 +195,9 @@ class Planner {
             if (!placement.pinned.empty()) {
                 return placement.pinned;
             }
-            const auto targets = std::ranges::count_if(x_layout.hosts(), &Host::is_target);
+            const auto targets = std::ranges::count_if(x_layout.hosts(), [&](const Host& host) {
+                return host.is_target || (host.stays() && placement.is_on(host));
+            });
             if (to == nullptr || (leaves && std::ssize(placement.replicas) > targets)) {
                 return fmt::format("it has {} replicas and {} brokers would remain",
                                    placement.replicas.size(), targets);

@@ -22,6 +22,10 @@ bool is_valid_space(const Space& space) {
            space.free_bytes <= space.total_bytes;
 }
 
+bool has_known_disks(const Broker& broker) {
+    return !broker.spaces.empty() && std::ranges::all_of(broker.spaces, is_valid_space);
+}
+
 std::string load_doubt(const Snapshot& snapshot) {
     if (!snapshot.load_problem.empty()) {
         return snapshot.load_problem;
@@ -30,14 +34,16 @@ std::string load_doubt(const Snapshot& snapshot) {
         return "the brokers have not measured their load";
     }
     for (const auto& [id, broker] : snapshot.brokers) {
-        if (!is_possible(broker.load) || !is_possible(broker.recent) ||
-            !std::ranges::all_of(broker.spaces, is_valid_space)) {
-            return fmt::format("broker {} reports an impossible load or disk size", id);
+        if (!is_possible(broker.load) || !is_possible(broker.recent) || !has_known_disks(broker)) {
+            return fmt::format("broker {} reports no disk size, or impossible figures", id);
         }
     }
     for (const auto& [name, partition] : snapshot.partitions) {
         if (partition.is_reassigning) {
             return name.to_string() + " is being reassigned";
+        }
+        if (partition.leader < 0 || !partition.offline.empty()) {
+            return name.to_string() + " has no leader, or a replica that is offline";
         }
         // Mere lag is no reason for doubt, because real overload causes it.
         for (const auto& [id, bytes] : partition.log_bytes) {

@@ -7,9 +7,8 @@
 namespace millrace::rebalance {
 
 struct Policy {
-    Duration patience = 600s;                 // how long a broker must be above a mark
-    double threshold = 0.2;                   // the share above the mean that starts a run
-    double floor_bytes = kTrafficSlackBytes;  // a second; less above the mean starts no run
+    Duration patience = 600s;  // how long a broker must be above a mark
+    double threshold = 0.2;    // the share above the mean that starts a run
     std::optional<std::int64_t> bytes_per_day{};
     std::vector<std::string> excluded_topics{};
     double busy_high = 0.7;          // brokers are added above this share of a loop
@@ -40,6 +39,8 @@ struct Streak {
 inline constexpr double kFillMark = 0.8;
 
 bool is_valid_space(const Space& space);
+// Whether the broker has reported its disks, and all their figures are possible.
+bool has_known_disks(const Broker& broker);
 
 // Why nothing may be concluded from the load. It is empty if the load is complete and plausible.
 std::string load_doubt(const Snapshot& snapshot);

@@ -79,8 +79,10 @@ struct Sizing {
             return one.second.busy > before.busy.value_or(0) + kRise ||
                    one.second.fill > before.fill.value_or(0) + kRise;
         };
-        const bool ends_wait = memory.underused.has_lasted(policy.shrink_after, now) &&
-                               !memory.underused.has_lasted(policy.shrink_after, memory.asked);
+        // A removal may begin at any look after the wait, so none rests on an earlier plan.
+        const bool ends_wait =
+            memory.underused.has_lasted(policy.shrink_after, now) &&
+            (pool.is_automatic || !memory.underused.has_lasted(policy.shrink_after, memory.asked));
         return !memory.answer.replicas || ends_wait || now - memory.asked >= policy.hour() ||
                (now - memory.asked >= policy.patience && std::ranges::any_of(figures, has_risen));
     }
@@ -195,9 +197,8 @@ std::string sizing_doubt(const Snapshot& snapshot, const std::vector<Pool>& pool
             if (broker != nullptr && broker->is_cordoned) {
                 return fmt::format("broker {} is cordoned", id);
             }
-            if (snapshot.load_problem.empty() &&
-                (broker == nullptr || !broker->load.busy || broker->spaces.empty())) {
-                return fmt::format("broker {} has not reported its load and its disks", id);
+            if (snapshot.load_problem.empty() && (broker == nullptr || !broker->load.busy)) {
+                return fmt::format("broker {} has not reported its load", id);
             }
         }
     }

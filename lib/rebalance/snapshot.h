@@ -58,7 +58,6 @@ struct Broker {
     Directories directories{};    // only where they were asked for
     Load load{};                  // over the window
     Load recent{};                // over a fifteenth of the window
-    Duration covered{};           // how much of the window all of `load` covers
     bool is_cordoned = false;     // none of its log directories is to get new replicas
 };
 
@@ -74,9 +73,7 @@ struct Partition {
     // A second, to consumers that read from a follower, by broker. An election does not move it.
     std::map<std::int32_t, std::int64_t> follower_bytes_out{};
     double requests = 0;  // a second: appends, and reads of consumers that returned records
-    // How much of the window the rates cover: less after a restart or a move. An election loses
-    // nothing, and a new topic counts as idle before its creation.
-    Duration covered{};
+    BrokerIds offline{};  // replicas out of sync whose broker is down or whose disk has failed
 };
 
 struct Snapshot {

@@ -7,8 +7,6 @@
 namespace millrace::rebalance {
 namespace {
 
-using std::chrono::milliseconds;
-
 // The comparisons are false for what is not a number.
 bool is_plausible(const kafka::BrokerLoad& load) {
     constexpr double kSumMax = 1e12;  // of all rates of a broker
@@ -50,7 +48,6 @@ void add_broker_load(std::int32_t id, const kafka::BrokerLoad& load, double shar
         broker.load.busy = load.busy;
         broker.recent.busy = load.recent_busy;
     }
-    broker.covered = milliseconds(load.steady_ms);
     if (load.steady_ms < load.window_ms && snapshot.load_problem.empty()) {
         snapshot.load_problem =
             fmt::format("broker {} has not measured for a whole window since {}", id,
@@ -68,8 +65,6 @@ void add_broker_load(std::int32_t id, const kafka::BrokerLoad& load, double shar
                 partition->follower_bytes_out[id] =
                     static_cast<std::int64_t>(row.whole.follower_bytes_out);
             }
-            partition->covered =
-                std::min<Duration>(partition->covered, milliseconds(row.covered_ms));
         }
     }
 }
@@ -89,16 +84,13 @@ void add_measured_load(const std::map<std::int32_t, kafka::BrokerLoad>& loads, S
             snapshot.load_problem = fmt::format("broker {} reports an impossible load", id);
             return;
         }
-        snapshot.window = std::max<Duration>(snapshot.window, milliseconds(load->window_ms));
+        snapshot.window = std::max<Duration>(snapshot.window, 1ms * load->window_ms);
         oldest_first.emplace(std::max(static_cast<double>(load->covered_ms), 1.0), id);
     }
     snapshot.has_traffic = snapshot.is_measured = true;
     snapshot.load_problem.clear();
-    for (auto& [at, partition] : snapshot.partitions) {
-        partition.covered = snapshot.window;
+    for (const auto& [at, partition] : snapshot.partitions) {
         for (const std::int32_t id : partition.replicas) {
-            const std::int64_t ms = snapshot.brokers.contains(id) ? loads.at(id).covered_ms : 0;
-            partition.covered = std::min<Duration>(partition.covered, milliseconds(ms));
             if (!snapshot.brokers.contains(id) && snapshot.load_problem.empty()) {
                 snapshot.load_problem = fmt::format("broker {} has replicas, but is offline", id);
             }

@@ -49,8 +49,8 @@ Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
             }
         }
     };
-    add("bytes in", &Figures::bytes_in, policy.floor_bytes);
-    add("bytes out", &Figures::bytes_out, policy.floor_bytes);
+    add("bytes in", &Figures::bytes_in, kTrafficSlackBytes);
+    add("bytes out", &Figures::bytes_out, kTrafficSlackBytes);
     add("requests", &Figures::requests, kSlackRequests);
     highest = std::max(highest, policy.threshold);
     if (std::ranges::all_of(brokers, [](const auto& one) { return one.second.fill.has_value(); })) {
@@ -60,15 +60,15 @@ Skew skew_of(const BrokerFigures& brokers, const Policy& policy) {
 }
 
 // Whether the window holds a load that has ended, or only a part of one that has begun.
-bool is_changing(const Snapshot& snapshot, const Policy& policy) {
-    return std::ranges::any_of(snapshot.brokers, [&policy](const auto& broker) {
+bool is_changing(const Snapshot& snapshot) {
+    return std::ranges::any_of(snapshot.brokers, [](const auto& broker) {
         const auto differs = [&broker](auto rate, double floor) {
             const auto mean = static_cast<double>(broker.second.load.*rate);
             const auto recent = static_cast<double>(broker.second.recent.*rate);
             return std::abs(recent - mean) > kNotable * std::max(mean, floor);
         };
-        return differs(&Load::bytes_in, policy.floor_bytes) ||
-               differs(&Load::bytes_out, policy.floor_bytes) ||
+        return differs(&Load::bytes_in, kTrafficSlackBytes) ||
+               differs(&Load::bytes_out, kTrafficSlackBytes) ||
                differs(&Load::requests, kSlackRequests);
     });
 }
@@ -78,12 +78,15 @@ Restrictions all_resting(const Snapshot& snapshot, const Policy& policy) {
     return {.excluded_topics = policy.excluded_topics, .resting = key_set(snapshot.partitions)};
 }
 
-// A full disk needs no measured load and no budget.
+// A full disk needs no measured load and no budget, but the room on all other disks must be known.
 std::optional<BalanceDecision> relieve(const Snapshot& snapshot, const Policy& policy,
-                                       const BrokerFigures& brokers, const std::string& obstacle,
+                                       const BrokerFigures& brokers, std::string obstacle,
                                        Instant now, Instant& next_plan) {
     std::pair<double, std::int32_t> fullest;
     for (const auto& [id, broker] : snapshot.brokers) {
+        if (obstacle.empty() && !has_known_disks(broker)) {
+            obstacle = fmt::format("broker {} to report its disks", id);
+        }
         for (const Space& space : broker.spaces) {
             if (is_valid_space(space)) {
                 fullest = std::max(fullest, {fill_with({space}, 0).value_or(0), id});
@@ -215,7 +218,7 @@ BalanceDecision decide_balance(const Snapshot& snapshot, const Policy& policy,
     const BrokerFigures brokers = figures_of(snapshot);
     const Skew skew = doubt.empty() ? skew_of(brokers, policy) : Skew{};
     memory.uneven.note(!skew.worst.empty(), now);
-    memory.changing.note(doubt.empty() && is_changing(snapshot, policy), now);
+    memory.changing.note(doubt.empty() && is_changing(snapshot), now);
 
     const auto relief =
         relieve(snapshot, policy, brokers, obstacles.to_all, now, memory.next_relief);

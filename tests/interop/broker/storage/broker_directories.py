@@ -137,10 +137,13 @@ def fail_directory(disks, load):
     disks.becomes("it coordinates the groups", disks.group_error, 0)
     away = disks.bad.rename(broker.folder / "away")
     disks.bad.touch()
+    drain = [cluster.binaries / "millrace", "rebalance", "--bootstrap-server", cluster.addresses, "--remove-brokers", "2"]
     for when in ("after the failure", "after a start without the directory"):
         disks.becomes(f"{when} only its replicas are out of sync", lambda: disks.in_sync(TOPIC), [{0, 2}, {0, 2}, {0, 1, 2}])
         disks.becomes("a partition without another replica has no leader", lambda: cluster.partitions("alone"), [(None, {1})])
         disks.becomes("the metadata show the replica as offline", disks.is_shown_offline, True)
+        disks.becomes("no move is planned that could never end",
+                      lambda: f"{TOPIC}-0: its replica on broker 1 is offline" in subprocess.run(drain, text=True, capture_output=True, timeout=60).stderr, True)
         if broker.id not in cluster.java:  # Kafka keeps them until its restart
             disks.becomes("the groups are unloaded", disks.group_error, NOT_COORDINATOR)
         disks.becomes("the directory is described with an error", lambda: [path for path, entry in disks.described().items() if

@@ -24,7 +24,7 @@ TEST_CASE("Rates are summed over replicas, but reads from a follower stay with i
     const Partition& partition = snapshot.partitions.at(kId);
     REQUIRE(snapshot.is_measured);
     REQUIRE(snapshot.load_problem.empty());
-    REQUIRE(partition.covered == 60s);
+    REQUIRE(snapshot.window == 60s);
     REQUIRE(partition.bytes_in == 40);
     REQUIRE(partition.bytes_out == 60);
     REQUIRE(partition.follower_bytes_out.at(2) == 50);
@@ -39,15 +39,12 @@ TEST_CASE("A young leader's rate is neither doubled nor diluted") {
     for (const double of_predecessor : {0, 75}) {
         const Snapshot snapshot = measure(answer({100}, 15'000), answer({of_predecessor}));
         REQUIRE(snapshot.partitions.at(kId).bytes_in == 100);
-        REQUIRE(snapshot.partitions.at(kId).covered == 15s);
         REQUIRE(snapshot.load_problem.contains("since its start"));
     }
 }
 
 TEST_CASE("The load of a partition with an offline replica is not known") {
-    const Snapshot snapshot = measure(answer(), answer(), {1, 3});
-    REQUIRE(snapshot.partitions.at(kId).covered == 0s);
-    REQUIRE(snapshot.load_problem.contains("broker 3"));
+    REQUIRE(measure(answer(), answer(), {1, 3}).load_problem.contains("broker 3"));
 }
 
 TEST_CASE("A missing or absurd answer leaves the whole load unknown") {

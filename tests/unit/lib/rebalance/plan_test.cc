@@ -124,6 +124,23 @@ TEST_CASE("a partition that cannot leave a broker says why") {
     REQUIRE(plan(snapshot, Mode::remove, {0}).error().code == Errc::busy);
 }
 
+TEST_CASE("a replica on a failed disk stops the moves of its partition, unless it leaves") {
+    Snapshot snapshot = cluster("    ", {{0, 1}});
+    snapshot.partitions[at(0)].offline = {1};
+    REQUIRE(plan(snapshot, Mode::remove, {0})->blocked ==
+            std::vector<std::string>{"t-0: its replica on broker 1 is offline"});
+    REQUIRE(plan(snapshot, Mode::remove, {1})->moves.size() == 1);
+}
+
+TEST_CASE("a cordoned broker remains for the replicas that it has") {
+    Snapshot snapshot = cluster("    ", {{0, 1, 2}, {1, 2, 3}});
+    snapshot.brokers[0].is_cordoned = true;
+    const Plan made = plan(snapshot, Mode::remove, {2}).value();
+    REQUIRE(made.moves == std::vector<Move>{{at(0), {0, 1, 2}, {0, 1, 3}}});
+    REQUIRE(made.blocked ==
+            std::vector<std::string>{"t-1: it has 3 replicas and 2 brokers would remain"});
+}
+
 TEST_CASE("no broker gets more than it has room for") {
     Snapshot snapshot = cluster("  ", std::vector<BrokerIds>(10, {0}));
     snapshot.brokers[1].spaces = {{3 * kGB}};

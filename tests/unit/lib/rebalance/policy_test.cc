@@ -92,7 +92,9 @@ TEST_CASE("a skew starts one run after ten minutes, unless something stands agai
         REQUIRE_FALSE(site.balance(5).run);
     }
     SECTION("the floor") {
-        site.policy.floor_bytes = 20e6;
+        for (auto& [name, one] : site.snapshot.partitions) {
+            one.bytes_out /= 20;
+        }
         REQUIRE(site.balance(60).verdict.reason == "Even");
     }
     SECTION("an obstacle") {
@@ -105,6 +107,10 @@ TEST_CASE("a skew starts one run after ten minutes, unless something stands agai
     }
     SECTION("an absurd measurement") {
         site.set_busy(GENERATE(-1.0, 7.0, std::nan("")));
+        REQUIRE(site.balance(60).verdict.reason == "LoadUnknown");
+    }
+    SECTION("a disk of unknown size") {
+        site.snapshot.brokers[1].spaces.clear();
         REQUIRE(site.balance(60).verdict.reason == "LoadUnknown");
     }
     SECTION("a load that never settles is judged later") {
@@ -145,6 +151,15 @@ TEST_CASE("a full disk waits for a rollout, but not for a window, a budget or th
     REQUIRE(site.balance(60).verdict.message.ends_with("waiting for the rollout"));
     site.obstacles.to_all.clear();
     REQUIRE(site.balance(5).run);
+}
+
+TEST_CASE("a full disk is not relieved onto a disk whose room is unknown") {
+    Site site(2, 1);
+    site.snapshot.brokers[0].spaces = {disk_of(12, 14)};
+    site.snapshot.brokers[1].spaces = GENERATE(std::vector<Space>{}, std::vector{disk_of(-900)});
+    const BalanceDecision decision = site.balance(60);
+    REQUIRE_FALSE(decision.run);
+    REQUIRE(decision.verdict.message.ends_with("waiting for broker 1 to report its disks"));
 }
 
 TEST_CASE("a volume grows by a quarter, once, and up to its limit") {
@@ -238,6 +253,16 @@ TEST_CASE("a broker leaves only after a whole measured day with a low peak") {
         REQUIRE_FALSE(site.size(120).replicas);
         site.set_busy(0.1);
     }
+    SECTION("a partition that is idle because it has no leader") {
+        site.partition(0).leader = -1;
+        REQUIRE_FALSE(site.size(120).replicas);
+        site.partition(0).leader = 0;
+    }
+    SECTION("a failed disk") {
+        site.partition(0).offline = {1};
+        REQUIRE_FALSE(site.size(120).replicas);
+        site.partition(0).offline.clear();
+    }
     SECTION("a jump of the clock") {
         site.now = site.now + GENERATE(7200s, -7200s);
     }
@@ -246,6 +271,18 @@ TEST_CASE("a broker leaves only after a whole measured day with a low peak") {
     }
     REQUIRE(site.size(24 * 60).replicas == 4);
     REQUIRE(site.size(70).replicas == 3);
+}
+
+TEST_CASE("a removal that had to wait is planned again before it begins") {
+    Site site(4, 3);
+    REQUIRE(site.size(25 * 60).replicas == 3);
+    SECTION("a higher replication factor") {
+        site.partition(0).replicas = site.partition(0).isr = {0, 1, 2, 3};
+    }
+    SECTION("more load") {
+        site.set_busy(0.45);
+    }
+    REQUIRE(site.size(5).replicas == 4);
 }
 
 TEST_CASE("a pool keeps its replication factor, its racks and its minimum") {

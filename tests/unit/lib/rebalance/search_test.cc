@@ -294,6 +294,12 @@ TEST_CASE("a default throttle stays above the inflow, and gives way to replicas 
     snapshot.partitions[at(0)].bytes_in = 20 * kMB;
     snapshot.partitions[at(1)].isr = {0};
     REQUIRE(rate_after(400) == 50);
+    snapshot.partitions[at(1)].offline = {2};
+    REQUIRE(rate_after(50) == 100);
+    snapshot.partitions[at(1)].offline.clear();
+    snapshot.partitions[at(1)].leader = -1;
+    REQUIRE(rate_after(50) == 100);
+    snapshot.partitions[at(1)].leader = 0;
     snapshot.brokers.erase(2);
     REQUIRE(rate_after(50) == 100);
     snapshot.has_traffic = false;
