@@ -46,9 +46,11 @@ void Judge::tick(bool is_blind) {
     x_seen = is_blind ? x_seen : now;
     double& work = x_work.at(static_cast<std::size_t>(now % kDay / kTick));
     work = 0;
-    const bool is_burst = x_cluster.surge.end == x_cluster.surge.begin + 1 && !is_steady_since(now);
     for (const auto& [id, broker] : x_cluster.state.brokers) {
-        work += is_burst ? 0 : broker.load.busy.value_or(0);
+        work += broker.load.busy.value_or(0);
+    }
+    if (x_cluster.surge.end != x_cluster.surge.begin + 1 || is_steady_since(now)) {
+        x_lasting_peak = std::max(x_lasting_peak, work);
     }
     if (!x_setting.is_calm && !is_steady_since(x_run_began)) {
         x_was_free = false;
@@ -111,7 +113,7 @@ void Judge::check_surge() {
 void Judge::check_idleness() {
     const auto brokers = static_cast<double>(x_cluster.state.brokers.size());
     const double remaining = brokers - (x_cluster.has_racks ? 3 : 1);
-    // The smallest disk may have to take an equal share.
+    // The planner puts even rates before even disks, so the smallest disk may get an equal share.
     double mean_bytes = 0;
     for (const auto& [id, broker] : x_cluster.state.brokers) {
         mean_bytes += static_cast<double>(broker.spaces.front().log_bytes) / brokers;
@@ -137,9 +139,10 @@ void Judge::check_day() {
     if (x_setting.scales && x_setting.is_calm && x_cluster.wave > 0 && x_cluster.now > kDay) {
         expect(Check::wave, x_scalings <= 2);
         const auto brokers = static_cast<double>(x_cluster.state.brokers.size());
-        expect(Check::enough, brokers == kBrokersMax || std::ranges::max(x_work) / brokers < 0.75);
+        expect(Check::enough, brokers == kBrokersMax || x_lasting_peak / brokers < 0.75);
     }
     x_scalings = 0;
+    x_lasting_peak = 0;
 }
 
 void Judge::run_begins(Cause cause, const std::vector<Move>& moves) {
@@ -161,6 +164,9 @@ void Judge::run_begins(Cause cause, const std::vector<Move>& moves) {
     x_before_run = x_cluster;
     x_run_began = now;
     for (const Move& move : moves) {
+        const auto rack = [this](std::int32_t id) { return x_cluster.has_racks ? id % 3 : id; };
+        expect(Check::racks, move.to.size() == kReplicas &&
+                                 to_set<std::int32_t>(move.to, rack).size() == kReplicas);
         const auto copies = std::ranges::count_if(
             move.to, [&move](std::int32_t id) { return !contains(move.from, id); });
         if (is_routine && copies > 0) {

@@ -13,6 +13,7 @@ enum class Check {
     steady,
     burst,
     mark,
+    racks,
     wave,
     aim,
     lasting,
@@ -30,6 +31,7 @@ inline constexpr std::array kCheckTexts{
     "a steady load causes no move after the first plan",
     "a burst of a minute causes no move",
     "no move takes a disk above its mark",
+    "a move keeps three replicas, in three racks if there are any",
     "a daily wave changes the number of brokers at most twice",
     "a run ends with the busiest broker within 10 % of the mean",
     "no broker stays 20 % above the mean",
@@ -93,7 +95,8 @@ class Judge {
     int x_needed_at = 0;  // the last time at which the pool was not clearly too large
     int x_mended_at = 0;  // the end of the last run that met the aim for bytes out
     int x_copied_at = -kDay;
-    int x_scalings = 0;  // today
+    int x_scalings = 0;         // today
+    double x_lasting_peak = 0;  // of today's work, without bursts, for which no broker is added
     // The last run was for a skew, and neither rest nor a budget has held it back.
     bool x_was_free = false;
     bool x_could_be_even = false;
