@@ -158,8 +158,8 @@ void describe(FieldVisitor& v, MoveLimits& limits) {
     v.integer("throttleBytesPerSecond", limits.throttle,
               {.doc = "The replication throttle for partition moves, in bytes per second that "
                       "each broker may send and fetch. 0 means no throttle. It can be changed "
-                      "during a move. Defaults to 100000000. In a scale-up and in a run of "
-                      "balancing.mode, that value adapts to the measured load.",
+                      "during a move. Defaults to 100000000. In a scale-up with autoscale and in "
+                      "a run of balancing.mode, that value adapts to the measured load.",
                .default_value = kDefaultThrottle,
                .min = 0});
     v.integer("maxMovesPerBroker", limits.moves_per_broker,

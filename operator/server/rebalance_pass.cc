@@ -70,6 +70,7 @@ class RebalancePass : public std::enable_shared_from_this<RebalancePass> {
         }
         for (const JsonPtr& found : x_world.caches.referring("BrokerPool", x_cluster)) {
             const Result<api::BrokerPool> pool = read_resource<api::BrokerPool>(found);
+            x_input.has_autoscale |= pool && pool->spec.replicas_max;
             x_input.is_draining_volumes |=
                 pool && api::find_condition(pool->status.conditions, "DrainingVolumes") != nullptr;
         }

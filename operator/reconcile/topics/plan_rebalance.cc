@@ -315,9 +315,10 @@ class Transition {
             return;
         }
         const bool is_run = is_balance_run(x_resource);
+        const bool is_fill = x_resource.metadata.name == x_spec.cluster + "-scale-up";
         // These begin under a high load, which a fixed throttle might never catch up with.
         const bool adapts = x_spec.limits.throttle == api::kDefaultThrottle &&
-                            (is_run || x_resource.metadata.name == x_spec.cluster + "-scale-up");
+                            (is_run || (is_fill && x_input.has_autoscale));
         rebalance::Step step = next_step(
             *x_input.snapshot, moves,
             {x_spec.limits.throttle, x_spec.limits.moves_per_broker, adapts}, progress.throttle);

@@ -18,6 +18,7 @@ struct RebalanceInput {
     WallTime now;
     // What a run of balancing.mode has to leave in place. It is unknown after a restart.
     std::optional<std::set<kafka::TopicPartition>> resting{};
+    bool has_autoscale = false;  // in any pool
 };
 
 struct RebalancePlan {

@@ -267,6 +267,21 @@ TEST_CASE("nothing moves before a plan is approved, stored and guarded by the fi
     REQUIRE(advance(input) == Names{"Stopped"});
 }
 
+TEST_CASE("the throttle of a scale-up is a limit, unless the cluster scales itself") {
+    RebalanceInput input = lopsided(2);
+    api::Rebalance& fill = input.rebalances[0] = rebalance_of("demo-scale-up", "AddBrokers", {1});
+    fill.metadata.finalizers = {std::string(kRebalanceFinalizer)};
+    fill.spec.limits.throttle = api::kDefaultThrottle;
+    advance(input);
+    input.snapshot->has_traffic = true;
+    for (auto& [name, partition] : input.snapshot->partitions) {
+        partition.bytes_in = api::kDefaultThrottle;
+    }
+    REQUIRE(plan_rebalances(input).statuses[0].progress.throttle == api::kDefaultThrottle);
+    input.has_autoscale = true;
+    REQUIRE(plan_rebalances(input).statuses[0].progress.throttle > api::kDefaultThrottle);
+}
+
 TEST_CASE("one Rebalance executes at a time, and a drain goes first") {
     RebalanceInput input = lopsided(2);
     input.rebalances.push_back(rebalance_of("b", "Full", {}));
