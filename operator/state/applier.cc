@@ -90,8 +90,8 @@ struct Applier::Run {
     Performed done;
     std::size_t next = 0;
     std::vector<reconcile::Refusal> refusals;
-    std::string refused_object;  // its name
-    bool missed_pod = false;     // one that was to be deleted had gone or been replaced
+    bool refused_object = false;
+    bool missed_pod = false;  // one that was to be deleted had gone or been replaced
 
     // What comes behind an object may need it. A restart that is refused leaves out only what tells of it.
     bool leaves_out(const reconcile::Action& action) const {
@@ -100,7 +100,7 @@ struct Applier::Run {
             return true;
         }
         return has_refused &&
-               (!refused_object.empty() || !std::holds_alternative<reconcile::ApplyObject>(action));
+               (refused_object || !std::holds_alternative<reconcile::ApplyObject>(action));
     }
 };
 
@@ -179,8 +179,8 @@ void Applier::refused(const RunPtr& run, const std::string& node, const Error& e
     log_warning("apply", "{}: {}", node.empty() ? kube::name_of(*run->about).to_string() : node,
                 error.message);
     const bool taken = error.code == Errc::already_exists;
-    run->refusals.push_back({node, taken ? "NameTaken" : "ActionFailed",
-                             error.message.substr(0, kMessageMax), run->refused_object});
+    run->refusals.push_back(
+        {node, taken ? "NameTaken" : "ActionFailed", error.message.substr(0, kMessageMax)});
     step(run);
 }
 
@@ -252,7 +252,7 @@ bool Applier::apply(const RunPtr& run, const reconcile::ApplyObject& action) {
     kube::Client::Reply take = [this, run, wanted, id,
                                 node = action.node](const Result<JsonPtr>& stored) {
         if (!stored) {
-            run->refused_object = id.name.name;
+            run->refused_object = true;
             refused(
                 run, node,
                 {stored.error().code, fmt::format("{} {} could not be applied: {}", id.kind,
@@ -419,8 +419,8 @@ void Applier::patch_metadata(const RunPtr& run, const reconcile::PatchMetadata& 
         run, patch.node, fmt::format("{} {} could not be changed", patch.kind, patch.name));
     x_client.merge_patch(type_of(patch.kind), {kube::name_of(*run->about).name_space, patch.name},
                          merge_patch_of(patch), kube::Subresource::none,
-                         [run, finish, name = patch.name](const Result<JsonPtr>& answer) {
-                             run->refused_object = answer ? run->refused_object : name;
+                         [run, finish](const Result<JsonPtr>& answer) {
+                             run->refused_object = run->refused_object || !answer;
                              finish(answer);
                          });
 }

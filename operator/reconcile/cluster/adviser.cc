@@ -85,7 +85,9 @@ Duration time_since_run(const ClusterInput& input, Duration longest) {
 // Figures change at every look. A message keeps them for a while, so that statuses stay as they are.
 api::Condition Adviser::steady(const char* type, const std::string& subject,
                                const rebalance::Verdict& verdict) {
-    const auto told = x_told.try_emplace(subject + verdict.reason, verdict.message, x_now).first;
+    std::string words = verdict.reason + verdict.message;
+    std::erase_if(words, [](char one) { return one >= '0' && one <= '9'; });
+    const auto told = x_told.try_emplace(subject + words, verdict.message, x_now).first;
     return condition(type, true, verdict.reason, told->second.first);
 }
 

@@ -27,7 +27,7 @@ class Adviser {
     rebalance::BalanceMemory x_balance;
     rebalance::SizeMemory x_sizes;
     std::map<std::string, rebalance::GrowthMemory> x_growth;        // by claim
-    std::map<std::string, std::pair<std::string, Instant>> x_told;  // by subject and reason
+    std::map<std::string, std::pair<std::string, Instant>> x_told;  // by subject and words
     std::string x_offered;                                          // the last advised run
     std::optional<api::Proposal> x_begun;  // of a run that x_balance does not count yet
     std::set<kafka::TopicPartition> x_resting;

@@ -81,12 +81,15 @@ std::optional<api::Condition> step_failure(const ClusterInput& input, const api:
         drain->reason == "DrainBlocked") {
         return condition(kScalingBlocked, true, drain->reason, drain->message);
     }
+    if (status.scaling_from >= pool.spec.replicas || pool.spec.replicas_min >= pool.spec.replicas) {
+        return std::nullopt;
+    }
     for (const PodView& pod : input.pods) {
         const api::ClusterNode* record = find_record(input.nodes, pod.name);
         const Duration age = 1ms * (input.environment.now.millis - pod.created.millis);
-        if (status.scaling_from < pool.spec.replicas && pod.pool == pool.metadata.name &&
-            pod.waiting_reason == "Unschedulable" && age >= policy_of(input.cluster).patience &&
-            record != nullptr && record->status.served_hash.empty()) {
+        if (pod.pool == pool.metadata.name && pod.waiting_reason == "Unschedulable" &&
+            age >= policy_of(input.cluster).patience && record != nullptr &&
+            record->status.served_hash.empty()) {
             return condition(kScalingBlocked, true, pod.waiting_reason, trouble(pod));
         }
     }
@@ -96,8 +99,7 @@ std::optional<api::Condition> step_failure(const ClusterInput& input, const api:
     const api::Condition* ready = api::find_condition(status.conditions, "Ready");
     const auto longest =
         policy_of(input.cluster).patience + 1s * input.cluster.spec.rollout.stall_timeout_s;
-    if (status.scaling_from < pool.spec.replicas && served < pool.spec.replicas &&
-        ready->status != "True" &&
+    if (served < pool.spec.replicas && ready->status != "True" &&
         has_lasted(status.conditions, "Ready", input.environment.now, longest)) {
         return condition(kScalingBlocked, true, "NotStarted", ready->message);
     }
@@ -179,30 +181,41 @@ void recall_replicas(ClusterInput& input) {
 
 void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
                       resources::Node& node) {
-    constexpr std::int64_t kMebibyte = 1 << 20;
     const std::int64_t limit = bytes_of(node.storage.grow_limit);
     if (limit == 0) {
         return;
     }
-    const PoolAdvice* advice = advice_for(input, pool);
     const auto raise = [&](std::int64_t volume, std::string& size) {
         resources::Node one = node;
         one.volume_id = volume;
-        const std::string name = resources::claim_name(one);
-        const ClaimView* claim = find_value(input.known.claims, name);
+        const ClaimView* claim = find_value(input.known.claims, resources::claim_name(one));
         std::string grown = claim != nullptr
                                 ? claim->size
                                 : value_or(pool.status.grown_sizes, std::to_string(volume), "");
-        const std::int64_t wanted = advice == nullptr ? 0 : value_or(advice->grown, name, 0);
-        if (wanted > bytes_of(grown)) {
-            grown = fmt::format("{}Mi", (wanted + kMebibyte - 1) / kMebibyte);
-        }
         grown = bytes_of(grown) < limit ? grown : node.storage.grow_limit;
         size = bytes_of(grown) > bytes_of(size) ? grown : size;
     };
     raise(0, node.storage.size);
     for (resources::Volume& volume : node.volumes) {
         raise(volume.claim.id, volume.claim.size);
+    }
+}
+
+void grow_claims(const ClusterInput& input, const api::BrokerPool& pool,
+                 const resources::Node& node, std::vector<Action>& actions) {
+    constexpr std::int64_t kMebibyte = 1 << 20;
+    const PoolAdvice* advice = advice_for(input, pool);
+    for (resources::Node& one : resources::per_claim(node)) {
+        const std::string name = resources::claim_name(one);
+        const ClaimView* claim = find_value(input.known.claims, name);
+        const std::int64_t wanted = advice == nullptr ? 0 : value_or(advice->grown, name, 0);
+        if (claim != nullptr && wanted > bytes_of(one.storage.size)) {
+            one.storage.size = wanted < bytes_of(one.storage.grow_limit)
+                                   ? fmt::format("{}Mi", (wanted + kMebibyte - 1) / kMebibyte)
+                                   : one.storage.grow_limit;
+            actions.emplace_back(
+                ApplyObject{resources::volume_claim(with_fixed_fields(one, *claim)), name});
+        }
     }
 }
 
@@ -220,6 +233,10 @@ void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,
         return;
     }
     status.autoscaled_replicas = pool.spec.replicas;
+    // A higher minimum is a step too, which can be undone once the minimum is corrected.
+    if (pool.status.replicas > 0 && pool.status.replicas < pool.spec.replicas_min) {
+        status.scaling_from = status.scaling_from.value_or(pool.status.replicas);
+    }
     if (!follow_step(input, pool, status) && advice != nullptr) {
         begin_step(input, pool, *advice, status, plan);
     }
@@ -230,7 +247,7 @@ std::vector<Refusal> report_refused_growth(const ClusterInput& input, std::vecto
     for (std::size_t i = 0; i < plan.pools.size(); ++i) {
         const PoolAdvice* advice = advice_for(input, input.pools.at(i));
         const auto is_growth = [advice](const Refusal& refusal) {
-            return advice != nullptr && advice->grown.contains(refusal.object);
+            return advice != nullptr && advice->grown.contains(refusal.node);
         };
         if (const auto first = std::ranges::find_if(refusals, is_growth); first != refusals.end()) {
             api::BrokerPoolStatus& status = plan.pools[i].second;

@@ -13,9 +13,13 @@ std::int64_t bytes_of(const std::string& quantity);
 // Replaces spec.replicas in the input by the number that autoscale has chosen.
 void recall_replicas(ClusterInput& input);
 
-// Raises the sizes of a broker's claims to what they have grown to, or are to grow to now.
+// Raises the sizes of a broker's claims to what they have grown to.
 void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
                       resources::Node& node);
+
+// Each claim grows in an action of its own, so that a refusal holds back nothing of the spec.
+void grow_claims(const ClusterInput& input, const api::BrokerPool& pool,
+                 const resources::Node& node, std::vector<Action>& actions);
 
 // Changes only the status. A new number of brokers is stored before a later pass acts on it.
 void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,

@@ -411,6 +411,7 @@ void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pool
             }
             build_broker(input, pool, node, roll, plan);
             std::ranges::move(update_claims({node}, input.known), std::back_inserter(claims));
+            grow_claims(input, *pool.pool, node, claims);
             const PodView* pod = find_pod(input.pods, node.name());
             serving += pod != nullptr && serves(*pod);
             ++brokers;

@@ -15,7 +15,7 @@ namespace millrace::kube_operator::reconcile {
 // none, go on.
 struct ApplyObject {
     std::string json;
-    std::string node{};  // name of the ClusterNode it belongs to; empty: none
+    std::string node{};  // its ClusterNode, or its own name if nothing needs it; empty: none
 };
 struct DeletePod {
     std::string name;  // the node's name too
@@ -64,10 +64,9 @@ using Action =
 
 // The API would not do what was asked, or the ensemble. It is asked again in later passes.
 struct Refusal {
-    std::string node;      // as in the action; empty: none
-    std::string reason;    // UpperCamelCase
-    std::string message;   // names the object, and has the API's own sentence
-    std::string object{};  // the name of the node's object that could not be applied
+    std::string node;     // as in the action; empty: none
+    std::string reason;   // UpperCamelCase
+    std::string message;  // names the object, and has the API's own sentence
 };
 
 }  // namespace millrace::kube_operator::reconcile

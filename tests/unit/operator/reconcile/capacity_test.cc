@@ -49,6 +49,18 @@ resources::Node first_broker(const ClusterInput& input) {
     return wanted_brokers(input, "zoo:2181/default-demo")[0].nodes[0];
 }
 
+// The node as which the claim gets that size; a refusal leaves out the later actions of that node.
+std::string applier_of(const ClusterPlan& plan, const std::string& claim, const std::string& size) {
+    for (const Action& action : plan.actions) {
+        const auto* object = std::get_if<ApplyObject>(&action);
+        if (object != nullptr && object->json.contains('"' + claim + '"') &&
+            object->json.contains(R"("storage":")" + size)) {
+            return object->node;
+        }
+    }
+    return "";
+}
+
 Names deleted(const ClusterPlan& plan) {
     Names names;
     for (const Action& action : plan.actions) {
@@ -169,6 +181,30 @@ TEST_CASE("a step whose broker never appears is undone") {
     REQUIRE(reason_of(input.pools[0], kScalingBlocked) == "NotStarted");
 }
 
+TEST_CASE("brokers that only the minimum asked for and that never started leave with it") {
+    ClusterInput input = running();
+    api::BrokerPool& pool = input.pools[0];
+    pool.spec.replicas_min = 5;
+    pass(input);
+    input.environment.now.millis += 1'200'000;
+    pass(input);
+    REQUIRE(pool.status.autoscaled_replicas == 5);
+    pool.spec.replicas_min = 2;
+    pass(input);
+    REQUIRE(pool.status.autoscaled_replicas == 4);
+}
+
+TEST_CASE("a message keeps its figures for a while, but not a cause that has gone") {
+    const ClusterInput input = running();
+    Adviser adviser;
+    const auto told = [&](const char* problem) {
+        return adviser.advise(input, {.load_problem = problem}, {}).pools.at("u1").why.message;
+    };
+    REQUIRE(told("no broker serves") == "no broker serves");
+    REQUIRE(told("measured for 9 s") == "measured for 9 s");
+    REQUIRE(told("measured for 10 s") == "measured for 9 s");
+}
+
 TEST_CASE("an overload that nothing will relieve is a condition") {
     ClusterInput input = running();
     input.advice.pools["u1"] = {0, 4, 4, {kScalingBlocked, "True", "NeedsBalancing", "", "", 0}};
@@ -186,8 +222,10 @@ TEST_CASE("a grown claim keeps its size, warns of nothing, and hands it to its r
     ClusterInput input = running();
     input.pools[0].spec.storage.grow_limit = "2Gi";
     input.advice.pools["u1"].grown[kClaim] = 1280 * kMi;
-    REQUIRE(first_broker(input).storage.size == "1280Mi");
-    pass(input, {{"demo-brokers-0", "ActionFailed", "forbidden", kClaim}});
+    const ClusterPlan plan = pass(input, {{kClaim, "ActionFailed", "forbidden"}});
+    // The spec reaches the claim and its broker, whether or not it can grow.
+    REQUIRE(applier_of(plan, kClaim, "1Gi") == "demo-brokers-0");
+    REQUIRE(applier_of(plan, kClaim, "1280Mi") == kClaim);
     REQUIRE(reason_of(input.pools[0], kGrowthBlocked) == kCannotExpand);
     REQUIRE(reason_of(input.cluster, "Reconciling").empty());
     input.known.claims[kClaim].size = input.known.claims[kClaim].capacity = "1280Mi";
@@ -211,9 +249,9 @@ TEST_CASE("a further volume grows by its own fill, even while the load is unknow
     directories["/a/kafka"].space = {900 * kMi, 0, 1000 * kMi};
     directories["/b/kafka-1"].space = {200 * kMi, 0, 1000 * kMi};
     input.advice = Adviser().advise(input, snapshot, {});
-    REQUIRE(first_broker(input).storage.size == "1Gi");
-    REQUIRE(first_broker(input).volumes[0].claim.size == "1200Mi");
-    pass(input);
+    const ClusterPlan plan = pass(input);
+    REQUIRE(applier_of(plan, kClaim, "1200Mi").empty());
+    REQUIRE_FALSE(applier_of(plan, "demo-brokers-0-data-1", "1200Mi").empty());
     REQUIRE_FALSE(input.pools[0].status.recommended_replicas);
     REQUIRE(input.pools[0].status.recommendation.starts_with("LoadUnknown"));
 }
