@@ -80,10 +80,11 @@ std::vector<runtime::MetricSample> blocked_pools(const Caches& caches) {
     for (const kube::JsonPtr& pool : caches.all("BrokerPool", "")) {
         for (const auto& [type, what] : {std::pair(reconcile::kGrowthBlocked, "volume"),
                                          std::pair(reconcile::kScalingBlocked, "brokers")}) {
-            if (!condition_of(*pool, type).is_null() && !is_stopped_on_purpose(*pool)) {
-                samples.push_back({resource_labels("BrokerPool", kube::name_of(*pool)), 1});
-                samples.back().labels.emplace_back("what", what);
-            }
+            const bool holds =
+                !condition_of(*pool, type).is_null() && !is_stopped_on_purpose(*pool);
+            samples.push_back(
+                {resource_labels("BrokerPool", kube::name_of(*pool)), holds ? 1. : 0});
+            samples.back().labels.emplace_back("what", what);
         }
     }
     return samples;

@@ -41,6 +41,8 @@ RARE_LABELS: dict[str, set[str]] = {
 RESOURCES = """
 {apiVersion: millrace.dev/v1alpha1, kind: KafkaTopic, metadata: {name: t}, spec: {clusterRef: {name: absent}}}
 ---
+{apiVersion: millrace.dev/v1alpha1, kind: BrokerPool, metadata: {name: p}, spec: {clusterRef: {name: absent}}}
+---
 {apiVersion: millrace.dev/v1alpha1, kind: CoordinatorEnsemble, metadata: {name: e}, spec: {members: 1, tls: Required}}
 """
 WAIT_SECONDS = 20
