@@ -1313,6 +1313,13 @@ spec:
               balancing:
                 description: "Settings for the partition reassignments that the operator starts automatically."
                 properties:
+                  afterSeconds:
+                    default: 600
+                    description: "How long a broker must be above a mark before a rebalance or a scale-up. The hours and days of balancing and autoGrow are in proportion to it. Defaults to 600."
+                    format: int64
+                    maximum: 3600
+                    minimum: 1
+                    type: integer
                   excludedTopics:
                     description: "Topics that are excluded from rebalancing. A name that ends with * matches every topic with that prefix."
                     items:
@@ -1321,6 +1328,11 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  maxBytesPerDay:
+                    description: "The number of bytes that the rebalances of mode may copy in a day, except to relieve a full disk. If unset, there is no limit."
+                    format: int64
+                    minimum: 0
+                    type: integer
                   maxMovesPerBroker:
                     default: 5
                     description: "The maximum number of partitions that a broker sends or receives at the same time. Defaults to 5."
@@ -1328,6 +1340,14 @@ spec:
                     maximum: 1000
                     minimum: 1
                     type: integer
+                  mode:
+                    description: "What happens when the measured load stays uneven. Off (the default) does nothing, Propose creates a Rebalance that waits for approval, and Auto also executes it. false means Off."
+                    enum:
+                    - "Off"
+                    - Propose
+                    - Auto
+                    - false
+                    x-kubernetes-preserve-unknown-fields: true
                   onImbalanceMaxBytes:
                     description: "The maximum number of bytes that one periodic rebalance may copy. If unset, there is no limit."
                     format: int64
@@ -1347,13 +1367,44 @@ spec:
                     default: true
                     description: "Whether existing partitions are rebalanced onto newly added brokers. Defaults to true."
                     type: boolean
+                  scaleDownAfterSeconds:
+                    default: 86400
+                    description: "How long fewer brokers must have been enough before a scale-down. Defaults to 86400."
+                    format: int64
+                    maximum: 2678400
+                    minimum: 1
+                    type: integer
+                  scaleDownBusyPercent:
+                    default: 50
+                    description: "A pool needs fewer brokers if the other event loops would be less busy than this. Defaults to 50."
+                    format: int64
+                    maximum: 99
+                    minimum: 1
+                    type: integer
+                  scaleUpBusyPercent:
+                    default: 70
+                    description: "A pool needs more brokers if the best plan leaves an event loop busier than this. Defaults to 70."
+                    format: int64
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                  thresholdPercent:
+                    default: 20
+                    description: "How far a broker must be above the mean to count as uneven. A rebalance aims at 10. Defaults to 20."
+                    format: int64
+                    maximum: 1000
+                    minimum: 11
+                    type: integer
                   throttleBytesPerSecond:
                     default: 100000000
-                    description: "The replication throttle for partition moves, in bytes per second that each broker may send and fetch. 0 means no throttle. It can be changed during a move. Defaults to 100000000."
+                    description: "The replication throttle for partition moves, in bytes per second that each broker may send and fetch. 0 means no throttle. It can be changed during a move. Defaults to 100000000. In a scale-up with autoscale and in a run of balancing.mode, that value adapts to the measured load."
                     format: int64
                     minimum: 0
                     type: integer
                 type: object
+                x-kubernetes-validations:
+                - message: "scaleDownBusyPercent must be below scaleUpBusyPercent"
+                  rule: "self.scaleDownBusyPercent < self.scaleUpBusyPercent"
               bucket:
                 description: "The object store for tiered topics and for the backup. With it, topics can set remote.storage.enable. It cannot be moved or removed while it is in use."
                 properties:
@@ -3348,6 +3399,14 @@ spec:
     - jsonPath: ".status.conditions[?(@.type==\"Draining\")].message"
       name: Draining
       type: string
+    - jsonPath: ".status.autoscaledReplicas"
+      name: Autoscaled
+      priority: 1
+      type: integer
+    - jsonPath: ".status.recommendedReplicas"
+      name: Recommended
+      priority: 1
+      type: integer
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
       type: date
@@ -3365,6 +3424,28 @@ spec:
           spec:
             description: "The desired state of the resource."
             properties:
+              autoscale:
+                description: "Lets the operator choose the number of brokers from the measured load."
+                properties:
+                  max:
+                    description: "The most brokers."
+                    format: int64
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                  min:
+                    description: "The fewest brokers."
+                    format: int64
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                required:
+                - min
+                - max
+                type: object
+                x-kubernetes-validations:
+                - message: "max must not be below min"
+                  rule: "self.max >= self.min"
               claimTemplate:
                 description: "Customizations for all PersistentVolumeClaims of the nodes. A change restarts no pod."
                 properties:
@@ -3668,7 +3749,7 @@ spec:
                 type: array
               replicas:
                 default: 1
-                description: "The number of brokers in the pool. When it is lowered, the operator moves all partitions off the surplus brokers and then removes them. Defaults to 1."
+                description: "The number of brokers in the pool. When it is lowered, the operator moves all partitions off the surplus brokers and then removes them. With autoscale, it is only the size of a new pool. Defaults to 1."
                 format: int64
                 maximum: 100
                 minimum: 0
@@ -3683,6 +3764,17 @@ spec:
                   type: PersistentClaim
                 description: "Storage settings for the data of each node."
                 properties:
+                  autoGrow:
+                    description: "Enlarges each claim, also those of volumes, when it is 75 % full or will be full within six hours."
+                    properties:
+                      limit:
+                        description: "The size up to which each claim may grow, such as 2Ti."
+                        maxLength: 20
+                        pattern: "^[1-9][0-9]*(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$"
+                        type: string
+                    required:
+                    - limit
+                    type: object
                   deleteClaim:
                     description: "Whether the claims and their data are deleted when this resource is deleted. Defaults to false."
                     type: boolean
@@ -3788,6 +3880,10 @@ spec:
               rule: "self.clusterRef.name == oldSelf.clusterRef.name"
             - message: "takeOver needs storage.type PersistentClaim"
               rule: "!has(self.takeOver) || self.storage.type != 'Ephemeral'"
+            - message: "replicas has no effect with autoscale: change autoscale.min or max"
+              rule: "!has(self.autoscale) || !has(oldSelf.autoscale) || self.replicas in [1, oldSelf.replicas, self.autoscale.max]"
+            - message: "autoGrow needs storage.type PersistentClaim"
+              rule: "!has(self.storage) || !has(self.storage.autoGrow) || self.storage.type != 'Ephemeral'"
             - message: "volumes need storage.type PersistentClaim"
               rule: "!has(self.volumes) || size(self.volumes) == 0 || self.storage.type != 'Ephemeral'"
           status:
@@ -3795,6 +3891,10 @@ spec:
               observedGeneration: -1
             description: "The most recently observed state of the resource. The operator writes it."
             properties:
+              autoscaledReplicas:
+                description: "The number of brokers that autoscale has chosen."
+                format: int64
+                type: integer
               conditions:
                 description: "The latest observations of the resource's state."
                 items:
@@ -3844,6 +3944,13 @@ spec:
                 description: "The estimated number of seconds until the drain completes, at the average rate so far."
                 format: int64
                 type: integer
+              drainedClaims:
+                description: "The claims of removed brokers. They stay until you delete them."
+                items:
+                  maxLength: 253
+                  type: string
+                maxItems: 100
+                type: array
               draining:
                 description: "The IDs of the brokers that are being removed or are listed in spec.drainNodeIds."
                 items:
@@ -3851,6 +3958,13 @@ spec:
                   type: integer
                 maxItems: 1024
                 type: array
+              grownSizes:
+                additionalProperties:
+                  maxLength: 4096
+                  type: string
+                description: "With autoGrow, the size of new claims by volume ID. 0 is spec.storage."
+                maxProperties: 256
+                type: object
               nodeIds:
                 description: "The IDs of the brokers in the pool."
                 items:
@@ -3870,8 +3984,20 @@ spec:
                 description: "The number of brokers in the pool that are ready."
                 format: int64
                 type: integer
+              recommendation:
+                description: "The reason for recommendedReplicas."
+                maxLength: 4096
+                type: string
+              recommendedReplicas:
+                description: "The next number of brokers that the load calls for, if the load is known."
+                format: int64
+                type: integer
               replicas:
                 description: "The current number of brokers in the pool."
+                format: int64
+                type: integer
+              scalingFrom:
+                description: "The number of brokers to return to if the current step cannot complete."
                 format: int64
                 type: integer
               selector:
@@ -3885,6 +4011,8 @@ spec:
         x-kubernetes-validations:
         - message: "metadata.name must be at most 40 characters from a-z, 0-9 and '-': pods are named after it"
           rule: "size(self.metadata.name) <= 40 && self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')"
+        - message: "to remove autoscale, set replicas in the same change to at least status.autoscaledReplicas, or to autoscale.max if that is absent"
+          rule: "!has(oldSelf.spec.autoscale) || has(self.spec.autoscale) || self.spec.replicas >= (has(oldSelf.status) && has(oldSelf.status.autoscaledReplicas) ? oldSelf.status.autoscaledReplicas : oldSelf.spec.autoscale.max)"
     served: true
     storage: true
     subresources:
@@ -4473,6 +4601,10 @@ spec:
                 - Replicas
                 maxLength: 253
                 type: string
+              reason:
+                description: "Why the rebalance was requested."
+                maxLength: 1024
+                type: string
               replicas:
                 description: "The new replication factor of spec.topic. Required for mode Replicas, and not allowed for other modes."
                 format: int64
@@ -4481,7 +4613,7 @@ spec:
                 type: integer
               throttleBytesPerSecond:
                 default: 100000000
-                description: "The replication throttle for partition moves, in bytes per second that each broker may send and fetch. 0 means no throttle. It can be changed during a move. Defaults to 100000000."
+                description: "The replication throttle for partition moves, in bytes per second that each broker may send and fetch. 0 means no throttle. It can be changed during a move. Defaults to 100000000. In a scale-up with autoscale and in a run of balancing.mode, that value adapts to the measured load."
                 format: int64
                 minimum: 0
                 type: integer
@@ -4604,10 +4736,96 @@ spec:
                     description: "The partitions that must move but cannot, with the reasons."
                     maxLength: 1024
                     type: string
+                  brokersAfter:
+                    description: "Each broker as expected after the moves."
+                    items:
+                      properties:
+                        busyPercent:
+                          description: "How busy its event loop is."
+                          format: int64
+                          type: integer
+                        bytes:
+                          description: "The size of its logs."
+                          format: int64
+                          type: integer
+                        bytesIn:
+                          description: "Bytes per second from producers and leaders."
+                          format: int64
+                          type: integer
+                        bytesOut:
+                          description: "Bytes per second to consumers and followers."
+                          format: int64
+                          type: integer
+                        fillPercent:
+                          description: "How full its disks are."
+                          format: int64
+                          type: integer
+                        id:
+                          description: "The ID of the broker."
+                          format: int64
+                          type: integer
+                        leaders:
+                          description: "The number of its preferred leaders."
+                          format: int64
+                          type: integer
+                        replicas:
+                          description: "The number of its replicas."
+                          format: int64
+                          type: integer
+                      type: object
+                    maxItems: 1024
+                    type: array
+                  brokersBefore:
+                    description: "Each broker before the moves."
+                    items:
+                      properties:
+                        busyPercent:
+                          description: "How busy its event loop is."
+                          format: int64
+                          type: integer
+                        bytes:
+                          description: "The size of its logs."
+                          format: int64
+                          type: integer
+                        bytesIn:
+                          description: "Bytes per second from producers and leaders."
+                          format: int64
+                          type: integer
+                        bytesOut:
+                          description: "Bytes per second to consumers and followers."
+                          format: int64
+                          type: integer
+                        fillPercent:
+                          description: "How full its disks are."
+                          format: int64
+                          type: integer
+                        id:
+                          description: "The ID of the broker."
+                          format: int64
+                          type: integer
+                        leaders:
+                          description: "The number of its preferred leaders."
+                          format: int64
+                          type: integer
+                        replicas:
+                          description: "The number of its replicas."
+                          format: int64
+                          type: integer
+                      type: object
+                    maxItems: 1024
+                    type: array
                   bytes:
                     description: "The number of bytes that the proposal copies."
                     format: int64
                     type: integer
+                  load:
+                    description: "Whether the rates are Measured, Estimated or Unknown."
+                    maxLength: 253
+                    type: string
+                  loadProblem:
+                    description: "Why the rates are not measured over a whole window."
+                    maxLength: 1024
+                    type: string
                   moves:
                     description: "The partition moves of the proposal."
                     items:
