@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "lib/rebalance/planner.h"
+#include "lib/rebalance/policy.h"
+#include "lib/rebalance/room.h"
 
 namespace millrace::rebalance {
 namespace {
@@ -272,6 +274,25 @@ Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const L
         }
     }
     return step;
+}
+
+bool lacks_room(const Snapshot& snapshot, const std::vector<Move>& moves) {
+    // A plan may use all room, and must still hold while somebody reads it.
+    constexpr double kFillMax = kFillMark + 0.02;
+    std::map<std::int32_t, double> added;
+    for (const Move& move : moves) {
+        const Partition* partition = find_partition(snapshot, move);
+        for (const std::int32_t id : move.to) {
+            if (partition != nullptr && partition->bytes > 0 &&
+                !contains(partition->replicas, id)) {
+                added[id] += static_cast<double>(partition->bytes);
+            }
+        }
+    }
+    return std::ranges::any_of(snapshot.brokers, [&](const auto& one) {
+        return added.contains(one.first) &&
+               fill_with(one.second.spaces, added.at(one.first)) > kFillMax;
+    });
 }
 
 std::string progress_text(const Step& step, std::size_t moves) {

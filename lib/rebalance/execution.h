@@ -53,6 +53,9 @@ struct Step {
 Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const Limits& limits,
                std::int64_t throttle_set);
 
+// Whether the disks have filled so much since the moves were planned that these no longer fit.
+bool lacks_room(const Snapshot& snapshot, const std::vector<Move>& moves);
+
 // "3/8 moves done, 1.5 GB left", and what it waits for.
 std::string progress_text(const Step& step, std::size_t moves);
 

@@ -259,6 +259,8 @@ class Transition {
                   fmt::format("{}; set spec.approvedRevision to {}", size, proposal.revision));
         } else if (const std::string why = obstacle(); !why.empty()) {
             enter("Proposed", why);
+        } else if (lacks_room(*x_input.snapshot, moves_of(proposal))) {
+            plan_again("the disks no longer have room for the proposal");
         } else {
             enter("Executing", size);
         }

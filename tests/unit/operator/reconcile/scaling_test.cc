@@ -60,6 +60,31 @@ Names advance(RebalanceInput& input) {
 
 }  // namespace
 
+TEST_CASE("a proposal is made again if its disks have filled before the approval") {
+    RebalanceInput input = lopsided(4);
+    for (auto& [name, partition] : input.snapshot->partitions) {
+        partition.bytes = 1'000'000'000;
+    }
+    input.snapshot->brokers[0].spaces = {{6'000'000'000, 4'000'000'000, 10'000'000'000}};
+    input.snapshot->brokers[1].spaces = {{10'000'000'000, 0, 10'000'000'000}};
+    input.rebalances[0].spec.approval = "Manual";
+    REQUIRE(advance(input) == Names{"Proposed"});
+    REQUIRE(input.rebalances[0].status.proposal.bytes == 2'000'000'000);
+    input.rebalances[0].spec.approved_revision = 1;
+    std::int64_t& free_bytes = input.snapshot->brokers[1].spaces[0].free_bytes;
+    SECTION("a little growth keeps it") {
+        free_bytes = 3'900'000'000;
+        REQUIRE(advance(input) == Names{"Executing"});
+    }
+    SECTION("much growth needs another approval") {
+        free_bytes = 3'500'000'000;
+        REQUIRE(advance(input) == Names{"Planning"});
+        advance(input);
+        REQUIRE(input.rebalances[0].status.proposal.revision == 2);
+        REQUIRE(input.rebalances[0].status.proposal.bytes < 2'000'000'000);
+    }
+}
+
 TEST_CASE("a rack is restarted together only when the controller says that nothing breaks") {
     ClusterInput input = running();
     input.pools[0].spec.config["broker.rack"] = "a";
