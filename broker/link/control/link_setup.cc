@@ -111,7 +111,7 @@ bool LinkSetup::Trial::recalls(const std::string& topic) const {
     const auto record = value_or(link.controls.records, topic, nullptr);
     const bool is_own = record != nullptr && record->link == link.name &&
                         link.controls.services.metadata.topic(topic) != nullptr;
-    if (is_own && record->phase != mirror::Phase::promoted) {
+    if (is_own && record->phase < mirror::Phase::stopping) {
         const bool stops_keeping =
             old_settings && !old_settings->follows_log_start && link.settings.follows_log_start;
         const TopicFacts facts = link.facts_of({topic, record});
@@ -273,6 +273,15 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
         return {};
     }
     std::erase_if(trial.recalled, [&](const auto& name) { return !trial.recalls(name); });
+    // A repetition of the command would take these topics, and cut what no refusal has counted.
+    trial.failures.clear();
+    for (const auto& [name, record] : link.topics()) {
+        if (record->phase >= mirror::Phase::stopping && record->phase != mirror::Phase::promoted &&
+            trial.recalled.erase(name) > 0 && link.settings.takes_topic(name)) {
+            trial.failures.push_back(
+                fmt::format("cannot compare {}: its cut-over is under way", name));
+        }
+    }
     TopicChoice& choice = trial.choice =
         choose_topics(link.name, link.settings, *link.metadata, source_links,
                       {services.cluster_id, services.metadata, x_controls.records,

@@ -127,6 +127,23 @@ def disturbed_update(rig):
     rig.checks.equal("and keeps its records", link.target.values(PLACE), ["elsewhere"])
 
 
+def unfinished_cut_over(rig):
+    """One partition of t has no leader, so its failover waits."""
+    link = rig.new_link(source=rig.new_site().start(), target=rig.new_site(count=2, settings=["min.insync.replicas=1"]).start())
+    link.source.create("t", 2)
+    link.create(".*", "--replication-factor", "1")
+    link.run("status", "--wait")
+    link.target.brokers[1].stop()
+    link.run("failover", "--topics", "t", "--timeout", "1", status=1)
+    said = link.run("attach", "--topics", ".*", status=1)
+    rig.checks.check("attach names a topic that it cannot count yet", "cannot compare t: its cut-over is under way" in said, said)
+    link.target.start()
+    link.run("failover", "--topics", "t")
+    link.run("attach", "--topics", ".*")
+    link.source.write(PLACE, "again")
+    link.await_copy(PLACE)
+
+
 def write_at(site, timestamp, value, producer=(-1, -1, -1)):
     site.router.call(("leader", PLACE), "Produce", 9, acks=-1, timeout_ms=30_000, topics=[
         dict(name="t", partitions=[dict(index=0, records=encode_batch([("key", value)], 0, timestamp, producer))])])
@@ -515,7 +532,7 @@ def second_attempt(rig):
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
-         disturbed_update, one_other_batch, restored_coordinators, late_stop]
+         disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over]
 
 
 def main(binaries, kind, *chosen):
