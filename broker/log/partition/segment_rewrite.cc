@@ -38,7 +38,7 @@ SegmentRewrite::SegmentRewrite(LogParts& log, const RepairSource& source, const 
       x_room(log.context().writer.space()) {}
 
 Result<bool> SegmentRewrite::advance() {
-    const auto is_complete = x_output ? write_piece() : prepare();
+    auto is_complete = x_output ? write_piece() : prepare();
     TRY(x_output_queue->drain());
     return is_complete;
 }

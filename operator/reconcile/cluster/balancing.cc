@@ -92,6 +92,7 @@ rebalance::BrokerIds broker_ids(const NodeIds& ids) {
 
 std::vector<rebalance::Move> moves_of(const api::Proposal& proposal) {
     std::vector<rebalance::Move> moves;
+    moves.reserve(proposal.moves.size());
     for (const api::PartitionMove& move : proposal.moves) {
         moves.push_back(
             {{move.topic, kafka::PartitionId(static_cast<std::int32_t>(move.partition))},
