@@ -201,22 +201,22 @@ void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
     }
 }
 
-void grow_claims(const ClusterInput& input, const api::BrokerPool& pool,
-                 const resources::Node& node, std::vector<Action>& actions) {
+std::map<std::string, std::string> growing_claims(const ClusterInput& input,
+                                                  const api::BrokerPool& pool,
+                                                  const resources::Node& node) {
     constexpr std::int64_t kMebibyte = 1 << 20;
     const PoolAdvice* advice = advice_for(input, pool);
-    for (resources::Node& one : resources::per_claim(node)) {
+    std::map<std::string, std::string> sizes;
+    for (const resources::Node& one : resources::per_claim(node)) {
         const std::string name = resources::claim_name(one);
-        const ClaimView* claim = find_value(input.known.claims, name);
         const std::int64_t wanted = advice == nullptr ? 0 : value_or(advice->grown, name, 0);
-        if (claim != nullptr && wanted > bytes_of(one.storage.size)) {
-            one.storage.size = wanted < bytes_of(one.storage.grow_limit)
-                                   ? fmt::format("{}Mi", (wanted + kMebibyte - 1) / kMebibyte)
-                                   : one.storage.grow_limit;
-            actions.emplace_back(
-                ApplyObject{resources::volume_claim(with_fixed_fields(one, *claim)), name});
+        if (wanted > bytes_of(one.storage.size)) {
+            sizes[name] = wanted < bytes_of(one.storage.grow_limit)
+                              ? fmt::format("{}Mi", (wanted + kMebibyte - 1) / kMebibyte)
+                              : one.storage.grow_limit;
         }
     }
+    return sizes;
 }
 
 void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,

@@ -17,9 +17,10 @@ void recall_replicas(ClusterInput& input);
 void give_grown_sizes(const ClusterInput& input, const api::BrokerPool& pool,
                       resources::Node& node);
 
-// Each claim grows in an action of its own, so that a refusal holds back nothing of the spec.
-void grow_claims(const ClusterInput& input, const api::BrokerPool& pool,
-                 const resources::Node& node, std::vector<Action>& actions);
+// The claims of a broker that are to grow now, with their new sizes.
+std::map<std::string, std::string> growing_claims(const ClusterInput& input,
+                                                  const api::BrokerPool& pool,
+                                                  const resources::Node& node);
 
 // Changes only the status. A new number of brokers is stored before a later pass acts on it.
 void plan_capacity(const ClusterInput& input, const api::BrokerPool& pool,

@@ -410,8 +410,9 @@ void build_brokers(const ClusterInput& input, const std::vector<PoolNodes>& pool
                 continue;
             }
             build_broker(input, pool, node, roll, plan);
-            std::ranges::move(update_claims({node}, input.known), std::back_inserter(claims));
-            grow_claims(input, *pool.pool, node, claims);
+            const auto growing = growing_claims(input, *pool.pool, node);
+            std::ranges::move(update_claims({node}, input.known, growing),
+                              std::back_inserter(claims));
             const PodView* pod = find_pod(input.pods, node.name());
             serving += pod != nullptr && serves(*pod);
             ++brokers;

@@ -194,13 +194,20 @@ Node with_fixed_fields(Node node, const ClaimView& claim) {
     return node;
 }
 
-std::vector<Action> update_claims(const std::vector<Node>& nodes, const NodeKnowledge& known) {
+std::vector<Action> update_claims(const std::vector<Node>& nodes, const NodeKnowledge& known,
+                                  const std::map<std::string, std::string>& growing) {
     std::vector<Action> actions;
     for (const Node& node : all_claims(nodes)) {
         if (const ClaimView* claim = find_claim(node, known)) {
             Node claimed = with_fixed_fields(node, *claim);
             claimed.storage.size = size_for_now(*claim, node);
-            actions.emplace_back(ApplyObject{resources::volume_claim(claimed), node.name()});
+            const auto grown = growing.find(resources::claim_name(node));
+            const std::string owner = grown == growing.end() ? node.name() : grown->first;
+            actions.emplace_back(ApplyObject{resources::volume_claim(claimed), owner});
+            if (grown != growing.end()) {
+                claimed.storage.size = grown->second;
+                actions.emplace_back(ApplyObject{resources::volume_claim(claimed), owner});
+            }
         }
     }
     return actions;

@@ -36,8 +36,11 @@ resources::Node with_fixed_fields(resources::Node node, const ClaimView& claim);
 
 // Applies the claims that are there, never with less than they have. It comes behind everything else: whatever the API says of their size, pods run
 // and are restarted.
+// A claim in `growing` then asks for that size. Its actions have its own name as their node, so
+// they keep their order, and a refusal holds back nothing else.
 std::vector<Action> update_claims(const std::vector<resources::Node>& nodes,
-                                  const NodeKnowledge& known);
+                                  const NodeKnowledge& known,
+                                  const std::map<std::string, std::string>& growing = {});
 
 // before: the ClusterNode as it is, for its conditions; null when it was not seen yet.
 api::ClusterNodeStatus node_status(const api::ClusterNode* before, const PodView* pod,

@@ -223,8 +223,8 @@ TEST_CASE("a grown claim keeps its size, warns of nothing, and hands it to its r
     input.pools[0].spec.storage.grow_limit = "2Gi";
     input.advice.pools["u1"].grown[kClaim] = 1280 * kMi;
     const ClusterPlan plan = pass(input, {{kClaim, "ActionFailed", "forbidden"}});
-    // The spec reaches the claim and its broker, whether or not it can grow.
-    REQUIRE(applier_of(plan, kClaim, "1Gi") == "demo-brokers-0");
+    // The spec reaches the claim whether or not it can grow, and cannot overtake the growth.
+    REQUIRE(applier_of(plan, kClaim, "1Gi") == kClaim);
     REQUIRE(applier_of(plan, kClaim, "1280Mi") == kClaim);
     REQUIRE(reason_of(input.pools[0], kGrowthBlocked) == kCannotExpand);
     REQUIRE(reason_of(input.cluster, "Reconciling").empty());
