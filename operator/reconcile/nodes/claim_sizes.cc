@@ -43,6 +43,13 @@ bool keeps_larger_request(const ClaimView& claim, const std::string& wanted) {
     return is_above(claim.size, wanted) && !is_above(wanted, claim.capacity);
 }
 
+std::string size_for_now(const ClaimView& claim, const resources::Node& node) {
+    const bool is_marked = node.data_since.empty() || (claim.data_since == node.data_since &&
+                                                       claim.members == node.data_members);
+    return keeps_larger_request(claim, node.storage.size) || !is_marked ? claim.size
+                                                                        : node.storage.size;
+}
+
 std::optional<api::Condition> claims_warning(const std::vector<resources::Node>& nodes,
                                              const NodeKnowledge& known, WallTime now) {
     std::vector<std::string> larger;

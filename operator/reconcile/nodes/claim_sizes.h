@@ -11,6 +11,10 @@ inline constexpr std::string_view kClaimsLarger = "ClaimsLarger";  // a reason o
 // request can be lowered only to a size above the capacity, which corrects a failed expansion.
 bool keeps_larger_request(const ClaimView& claim, const std::string& wanted);
 
+// The size to apply. The API takes marks and size together or not at all, so a claim is marked
+// before it grows.
+std::string size_for_now(const ClaimView& claim, const resources::Node& node);
+
 // The condition Warning for claims that fail to grow or are larger than wanted.
 std::optional<api::Condition> claims_warning(const std::vector<resources::Node>& nodes,
                                              const NodeKnowledge& known, WallTime now);

@@ -168,18 +168,6 @@ std::vector<Action> build_node(const Node& node, const PodView* pod, const api::
     return actions;
 }
 
-namespace {
-
-// The API takes marks and size together or not at all, so a claim is marked before it grows.
-std::string size_for_now(const ClaimView& claim, const Node& node) {
-    const bool is_marked = node.data_since.empty() || (claim.data_since == node.data_since &&
-                                                       claim.members == node.data_members);
-    return keeps_larger_request(claim, node.storage.size) || !is_marked ? claim.size
-                                                                        : node.storage.size;
-}
-
-}  // namespace
-
 Node with_fixed_fields(Node node, const ClaimView& claim) {
     api::Storage& storage = node.storage;
     storage.claim.selector = claim.given.selector;
