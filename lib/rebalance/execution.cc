@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/collections.h"
 #include "lib/rebalance/planner.h"
 #include "lib/rebalance/policy.h"
 #include "lib/rebalance/room.h"
@@ -279,19 +280,25 @@ Step next_step(const Snapshot& snapshot, const std::vector<Move>& moves, const L
 bool lacks_room(const Snapshot& snapshot, const std::vector<Move>& moves) {
     // A plan may use all room, and must still hold while somebody reads it.
     constexpr double kFillMax = kFillMark + 0.02;
-    std::map<std::int32_t, double> added;
+    std::map<std::pair<std::int32_t, std::string>, double> added;  // by broker and directory
     for (const Move& move : moves) {
         const Partition* partition = find_partition(snapshot, move);
+        const LogPlace log = find_log(snapshot, move);
         for (const std::int32_t id : move.to) {
-            if (partition != nullptr && partition->bytes > 0 &&
-                !contains(partition->replicas, id)) {
-                added[id] += static_cast<double>(partition->bytes);
+            if (partition != nullptr && !contains(partition->replicas, id)) {
+                added[{id, ""}] += static_cast<double>(partition->bytes);
+            } else if (!log.directory.empty() && log.directory != move.directory &&
+                       !log.is_moving) {
+                added[{id, move.directory}] += static_cast<double>(log.bytes);
             }
         }
     }
-    return std::ranges::any_of(snapshot.brokers, [&](const auto& one) {
-        return added.contains(one.first) &&
-               fill_with(one.second.spaces, added.at(one.first)) > kFillMax;
+    return std::ranges::any_of(added, [&](const auto& one) {
+        const auto& [id, path] = one.first;
+        const Broker broker = value_or(snapshot.brokers, id, {});
+        const auto space = value_or(broker.directories, path, {}).space;
+        return one.second > 0 && (space || path.empty()) &&
+               fill_with(space ? std::vector{*space} : broker.spaces, one.second) > kFillMax;
     });
 }
 

@@ -2,6 +2,7 @@
 #include "lib/rebalance/room.h"
 
 #include "lib/kafka/admin/disk_survey.h"
+#include "lib/rebalance/execution.h"
 #include "lib/rebalance/upkeep.h"
 
 namespace millrace::rebalance::room_test {
@@ -55,6 +56,10 @@ TEST_CASE("a log leaves a full directory, however small it is") {
         {"/full", {.space = Space{100, 900, 1000}, .logs = {{kLarge, 900}}}},
         {"/new", {.space = Space{100'000, 0, 100'000}}}};
     REQUIRE(plan_directories(snapshot, {})->moves == std::vector<Move>{{kLarge, {0}, {0}, "/new"}});
+    const std::vector<Move> moves = plan_directories(snapshot, {})->moves;
+    REQUIRE_FALSE(lacks_room(snapshot, moves));
+    snapshot.brokers[0].directories["/new"].space = Space{18'000, 82'000, 100'000};
+    REQUIRE(lacks_room(snapshot, moves));
 }
 
 }  // namespace millrace::rebalance::room_test
