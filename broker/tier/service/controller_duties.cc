@@ -153,17 +153,22 @@ void ControllerDuties::report(kafka::Dependents& out) const {
         out.unknown.add("the controller has not read which topics are tiered");
         return;
     }
+    const char* kept =
+        x_context != nullptr && x_context->leaves_deletions_to_backup()
+            ? ", which the backup keeps for its window, or until millrace.backup.version is lowered"
+            : "";
     for (const auto& [name, topic] : x_services.metadata.topics()) {
         if (is_tiered(name)) {
             out.clients.add(fmt::format("the topic {} is tiered", name));
         } else if (x_heads.topics().contains(topic.id)) {
-            out.leftovers.add(fmt::format("the topic {} still has objects in the bucket", name));
+            out.leftovers.add(
+                fmt::format("the topic {} still has objects in the bucket{}", name, kept));
         }
     }
     for (const kafka::Uuid& id : x_heads.deleted_topics()) {
         if (x_heads.topics().contains(id)) {
-            out.leftovers.add(fmt::format("the deleted topic {} still has objects in the bucket",
-                                          id.to_string()));
+            out.leftovers.add(fmt::format("the deleted topic {} still has objects in the bucket{}",
+                                          id.to_string(), kept));
         }
     }
 }

@@ -35,6 +35,13 @@ void keep_higher_start(bucket::Manifest& manifest, const log::PartitionLog& log)
     }
 }
 
+// The source of such a mirror has other records at the offsets that the lineage counts as deleted.
+bool is_cut_below(const log::PartitionLog& log, const bucket::Lineage& lineage) {
+    const log::MirrorRole role = log.config().mirror;
+    return role != log::MirrorRole::none && role != log::MirrorRole::restoring &&
+           log.log_end_offset() < lineage.start;
+}
+
 bucket::Expiry expiry_of(log::PartitionLog& log) {
     const log::RetentionLimits limits = log::renew_retention_limits(log);
     return {limits.now_millis, limits.retention_ms, limits.retention_bytes};
@@ -199,7 +206,8 @@ Job<> LeaderDuties::follow_log() {
     if (log.log_start_offset() < start) {
         co_return fail(Errc::conflict, "the high watermark is still below the start of the log");
     }
-    if (&best != &manifest->current || (!best.empty() && agreed < best.end())) {
+    if (&best != &manifest->current || (!best.empty() && agreed < best.end()) ||
+        is_cut_below(log, best)) {
         CO_TRY(co_await switch_lineage(manifest, best, agreed, agreed < by_epochs));
     }
     x_followed_generation = generation;
@@ -214,6 +222,9 @@ Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const buck
     const SegmentRun page =
         CO_TRY(co_await x_catalog.segments_of(bucket::page_at(best, agreed - 1)));
     bucket::cut_back(next.current, agreed, page.segments);
+    if (const log::PartitionLog& log = *CO_TRY(x_ledger.led_log()); is_cut_below(log, best)) {
+        next.current = {.start = log.log_start_offset()};
+    }
     const auto set_aside = [&](const bucket::Lineage& lineage) {
         const bool has_nothing = &lineage == &manifest->current && lineage.empty();
         if (!has_nothing && (&lineage != &best || agreed < best.end())) {
@@ -228,6 +239,9 @@ Job<> LeaderDuties::switch_lineage(Shared<bucket::Manifest> manifest, const buck
     }
     CO_TRY(co_await x_ledger.commit(std::move(next), {}));
     x_ledger.expect_orphans();
+    if (&best == &manifest->current && best.empty()) {
+        co_return {};
+    }
     x_catalog.emit(
         kRemoteSetAside, "records in the bucket are set aside there until retention passes them",
         fmt::format("it had records up to offset {}, and this log shares them up to {}",
