@@ -260,12 +260,11 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
                 "the source does not show these topics, or the link leaves them out; "
                 "millrace link update changes its patterns");
         }
-        // The schemas that came unasked return when the link opens again.
+        // The schemas that came unasked return with the first topic.
         const std::string name(kafka::kSchemasTopic);
-        if (link.record.is_closed() && link.settings.implies_topic(name) &&
-            !link.record.detached.contains(name) &&
-            (services.metadata.topic(name) == nullptr ||
-             to_set<std::string>(link.topics(), &MirrorTopic::name).contains(name))) {
+        if (link.have_schemas_left() ||
+            (link.record.is_closed() && link.settings.implies_topic(name) &&
+             !link.record.detached.contains(name) && services.metadata.topic(name) == nullptr)) {
             trial.recalled.insert(name);
         }
     } else if (link.record.is_closed()) {
@@ -281,6 +280,11 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
             trial.failures.push_back(
                 fmt::format("cannot compare {}: its cut-over is under way", name));
         }
+    }
+    // Once an update is stored, its repetition no longer looks at the topics that it has added.
+    if (trial.old_settings && !trial.failures.empty()) {
+        return refuse_link(summary_of(trial.failures) +
+                           "; nothing was changed, so repeat the command later");
     }
     TopicChoice& choice = trial.choice =
         choose_topics(link.name, link.settings, *link.metadata, source_links,
@@ -436,7 +440,10 @@ Job<> LinkSetup::store(const Trial& trial) const {
         if (record.is_closed() &&
             !(trial.choice.created.empty() && trial.choice.existing.empty())) {
             // Any other topic may have been deleted here since the link has ended.
-            record.detached.merge(topic_names(trial.link));
+            std::set<std::string> others = topic_names(trial.link);
+            std::erase_if(others,
+                          [&](auto& name) { return trial.link.settings.implies_topic(name); });
+            record.detached.merge(others);
             record.phase = LinkPhase::open;
         }
         for (const std::string& topic : trial.choice.created) {

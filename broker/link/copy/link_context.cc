@@ -27,6 +27,13 @@ bool LinkContext::has_fetching_topics() const {
                                [](const MirrorTopic& topic) { return topic.record->fetches(); });
 }
 
+bool LinkContext::have_schemas_left() const {
+    return std::ranges::any_of(topics(), [this](const MirrorTopic& topic) {
+        return topic.record->phase >= mirror::Phase::stopping &&
+               settings.implies_topic(topic.name) && !record.detached.contains(topic.name);
+    });
+}
+
 std::set<std::string> LinkContext::promoted_topics() const {
     std::set<std::string> names;
     for (const auto& [topic, state] : topics()) {

@@ -97,6 +97,11 @@ std::string TopicCopy::refused() const {
     return refusals.empty() ? "" : "a topic that is not copied: " + summary_of(refusals);
 }
 
+std::string TopicCopy::left_schemas_problem() const {
+    return with_ways_on(x_link.name, std::string(kafka::kSchemasTopic),
+                        "the source's new schemas are not copied, because _schemas was cut over");
+}
+
 Job<> TopicCopy::run() {
     x_has_changed = false;
     Future<> adding = add_partitions();

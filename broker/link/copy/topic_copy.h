@@ -25,6 +25,8 @@ class TopicCopy {
     std::string refused() const;
     // Why the source's schemas are not copied, if only the default asks for them.
     const std::string& schemas_problem() const { return x_schemas_problem; }
+    // The same for schemas that have left with the last mirror, while others have come since.
+    std::string left_schemas_problem() const;
     // Whether the last round has made a change, which the next one should check.
     bool has_changed() const { return x_has_changed; }
 

@@ -15,7 +15,7 @@ from harness.kafka_tls import add_listeners
 from harness.sasl_cluster import client_file, jaas, mechanism_line
 from harness.servers.rig import run_parts
 from harness.servers.sites import COMPACTED, EARLIEST, TOPIC, kraft_site
-from harness.servers.tiered_site import TIERED
+from harness.servers.tiered_site import TIERED, remote_segments
 
 PLACE, SCHEMAS = "t-0", "_schemas-0"
 ALL, READ, DESCRIBE, DESCRIBE_CONFIGS = 2, 3, 8, 10
@@ -137,9 +137,11 @@ def unfinished_cut_over(rig):
     link.run("failover", "--topics", "t", "--timeout", "1", status=1)
     said = link.run("attach", "--topics", ".*", status=1)
     rig.checks.check("attach names a topic that it cannot count yet", "cannot compare t: its cut-over is under way" in said, said)
+    update(link, "u")
+    rig.checks.check("an update changes nothing then", "nothing was changed" in update(link, ".*", status=1), link.printed)
     link.target.start()
     link.run("failover", "--topics", "t")
-    link.run("attach", "--topics", ".*")
+    update(link, ".*")
     link.source.write(PLACE, "again")
     link.await_copy(PLACE)
 
@@ -464,6 +466,16 @@ def schemas_after_a_trial(rig):
     link.source.write(SCHEMAS, "later")
     rig.checks.check("the schemas return with the first topic", "_schemas" in link.run("attach", "--topics", "t"), link.printed)
     link.await_copy(SCHEMAS)
+    link.run("failover", "--topics", "t")
+    link.source.write(SCHEMAS, "during a drill")
+    rig.checks.check("also after the drill of one topic", "_schemas" in link.run("attach", "--topics", "t"), link.printed)
+    link.await_copy(SCHEMAS)
+    update(link, "t|u")
+    link.run("promote", "--topics", "t")
+    await_round(link, "u")
+    rig.checks.check("a later mirror lacks them", "link attach old --topics _schemas" in link.await_status("new schemas are not copied"))
+    link.run("detach", "--topics", "_schemas")
+    rig.checks.equal("unless they are detached by name", link.describe()["problems"], [])
 
 
 def longer_history(rig):
@@ -513,6 +525,26 @@ def tiered_tail(rig):
     rig.checks.check("records in the bucket are set aside too", b"only in the bucket" in set_aside(target))
 
 
+def tiered_start(rig):
+    """The bucket knows that the first records of both topics were deleted. The source has other records at those offsets."""
+    target, store = rig.on_directory()
+    link = rig.new_link(source=rig.new_site().start(), target=target)
+    for name in "t", "unused":
+        link.source.create(name)
+        place = target.create(name, settings=TIERED)
+        target.fill(place, 3)
+        target.await_remote(place)
+        target.trim(place, target.offset(place))
+        link.wait(lambda place=place: not remote_segments(store, target.prefix(place)), "the segments leave the bucket")
+    link.source.write(PLACE, "theirs")
+    link.create("t|unused", "--reverse", "--set-aside-tail")
+    link.await_copy(PLACE)
+    link.run("promote")
+    target.restart()
+    rig.checks.equal("a promoted copy goes on at its own end", [target.write(place, "new") for place in (PLACE, "unused-0")], [1, 0])
+    rig.checks.equal("and keeps its records", target.values(PLACE), ["theirs", "new"])
+
+
 def second_attempt(rig):
     link = copying(rig, source=rig.source)
     link.run("promote")
@@ -532,7 +564,7 @@ def second_attempt(rig):
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
-         disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over]
+         disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start]
 
 
 def main(binaries, kind, *chosen):
