@@ -154,6 +154,9 @@ Job<Response> run_command(bucket::StoreAccess& store, runtime::Loop& loop,
         if (backup.cluster_id() != own_cluster_id) {
             progress->damaged.clear();
         }
+        if (response) {
+            note_other_cluster(backup, own_cluster_id, command, response->notes);
+        }
         co_return response;
     }
     const auto pins = CO_TRY(co_await backup.list_pins());

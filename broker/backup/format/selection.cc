@@ -85,6 +85,8 @@ class CutSelector {
         if (x_latest == latest) {
             CO_TRY(check_none_vanished());
             CO_TRY(co_await check_span());
+        } else if (!x_command.allows_partial) {
+            CO_TRY(co_await check_deletion_seen());
         }
         x_found.content = x_loaded[x_found.cut];
         co_return std::move(x_found);
@@ -225,13 +227,41 @@ class CutSelector {
              has_more(after, **first, groups));
     }
 
+    // A partition that a partial cut has missed may have taken records all the same. A restore
+    // without a topic wants all partitions.
+    bool misses_wanted(const Cut& cut) const {
+        const auto topic = cut.topics.find(x_found.topic_id);
+        return topic == cut.topics.end() || !topic->second->is_complete();
+    }
+
+    // A deletion waits for a cut, but not while cuts fail.
+    Job<> check_deletion_seen() {
+        const auto next = std::ranges::upper_bound(x_found.cuts, x_latest);
+        if (next == x_found.cuts.end() || misses_wanted(*x_loaded.at(x_latest))) {
+            co_return {};
+        }
+        const auto header = CO_TRY(if_intact(co_await x_backup.read_header(*next)));
+        if (!header || header->interval_ms < 0) {
+            co_return {};
+        }
+        const std::int64_t until = std::max(x_latest.time_ms, header->previous_until_ms);
+        if (next->time_ms - until <= round_millis_max(x_loaded.at(x_latest)->header)) {
+            co_return {};
+        }
+        co_return object(fmt::format(
+            "the topic {} was deleted in a gap of the backup from {} to {}, so its last records "
+            "may be missing. --cut {} takes its state before the gap",
+            x_found.topic, exact_time(until), exact_time(next->time_ms), x_found.cut.number));
+    }
+
     Job<> check_later_cuts() {
         const bool loses = CO_TRY(co_await may_have_more(x_latest, x_found.cut));
         const std::string later = fmt::format(
             "cuts after {}, up to {}, are partial{}", x_found.cut.describe(), x_latest.describe(),
-            loses ? ", and have changes that it lacks"
-                  : ", and add no record, but may have deletions or other settings");
-        if (!loses) {
+            loses
+                ? ", and have changes that it lacks"
+                : ", and add no record that they could see, but may have deletions or other settings");
+        if (!loses && !(is_by_time() && misses_wanted(*CO_TRY(co_await load(x_latest))))) {
             x_found.notes.push_back("The " + later + ". --allow-partial takes the last of them.");
             co_return {};
         }
@@ -352,6 +382,17 @@ Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id
     co_return fail(Errc::not_found,
                    fmt::format("{} has backups of the clusters {}; choose one with --from", url,
                                fmt::join(ids, ", ")));
+}
+
+void note_other_cluster(const Backup& backup, const std::string& own_cluster_id,
+                        const Command& command, std::vector<std::string>& notes) {
+    if (command.source.empty() && !own_cluster_id.empty() &&
+        backup.cluster_id() != own_cluster_id) {
+        notes.push_back(fmt::format(
+            "This cluster has no backup of its own. The only backup in the bucket is that of "
+            "another cluster, {}.",
+            backup.cluster_id()));
+    }
 }
 
 Job<Selection> select_cut(Backup backup, Command command, Currency own) {

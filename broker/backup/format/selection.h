@@ -11,6 +11,10 @@ using Command = kafka::RunBackupCommandRequest;
 // restore of the whole cluster never means its own. Errors: also not_found, invalid_argument.
 Job<Backup> select_backup(bucket::StoreAccess& store, std::string own_cluster_id, Command command);
 
+// Adds a sentence if select_backup has fallen back on the backup of another cluster.
+void note_other_cluster(const Backup& backup, const std::string& own_cluster_id,
+                        const Command& command, std::vector<std::string>& notes);
+
 struct Selection {
     std::vector<CutName> cuts = {};  // all that are kept
     CutName cut = {};

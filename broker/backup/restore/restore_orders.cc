@@ -182,7 +182,10 @@ Job<kafka::RestoreOrder> draft_order(ControlContext& context, const archive::Com
     bucket::StoreAccess& store = *CO_TRY(store_for(context.broker, command));
     const archive::Backup backup =
         CO_TRY(co_await archive::select_backup(store, services.cluster_id, command));
-    const archive::Selection selection = CO_TRY(co_await archive::select_cut(backup, command, own));
+    archive::Selection selection = CO_TRY(co_await archive::select_cut(backup, command, own));
+    if (!command.topic.empty()) {
+        archive::note_other_cluster(backup, services.cluster_id, command, selection.notes);
+    }
     kafka::RestoreOrder order = order_for(services, command, selection);
     order.source = backup.cluster_id();
     share_part(context.broker, part_of(order), selection.content);

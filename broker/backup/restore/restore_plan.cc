@@ -161,7 +161,8 @@ bool is_mirror(const archive::Topic& topic) {
 }
 
 bool ChangedDefault::deletes_more() const {
-    if (name != "log.retention.ms" && name != "log.retention.bytes") {
+    if (name != "log.retention.ms" && name != "log.retention.bytes" &&
+        name != "log.cleaner.min.compaction.lag.ms" && name != "log.cleaner.delete.retention.ms") {
         return name == "log.cleanup.policy";
     }
     const std::int64_t before = java::parse_int64(was).value_or(0);
@@ -192,7 +193,10 @@ RestoredTopics topics_to_restore(const kafka::RestoreOrder& order, const archive
         }
         archive::Topic topic = *stored;
         for (const ChangedDefault& changed : defaults) {
-            const std::string name = changed.name.substr(changed.name.find('.') + 1);
+            const std::string_view prefix =
+                changed.name.starts_with("log.cleaner.") ? "log.cleaner." : "log.";
+            const std::string name =
+                changed.name.substr(std::min(prefix.size(), changed.name.size()));
             if (changed.deletes_more() && !topic.setting(name) &&
                 !kafka::is_internal_topic(topic.name)) {
                 topic.settings.push_back(

@@ -17,7 +17,7 @@ import sys
 from harness.failing_disks import folder_of_images, mount, run
 from harness.faults.wall_clock import WallClock
 from harness.servers.aged_processes import flip
-from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, Backups, backed_up, now_millis, restore_target
+from harness.servers.backup_site import BACKUP, EPOCH_DISTANCE, EXPECTS_RESTORE, WITH_SECRET, Backups, backed_up, now_millis, restore_target
 from harness.servers.backup_window import SHORT_WINDOW
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
@@ -242,6 +242,49 @@ def gap_without_records(rig):
         expect(rig, cluster, f"a gap in which {what} has changed is refused", 1, ["has a gap"], "restore", f"--time={gap}", *words)
 
 
+def deleted_in_gap(rig):
+    _, site, backups = original(rig)
+    write_cuts(site, backups, place := site.create("events"), "early")
+    site.restart("millrace.backup.enable=false")
+    site.write(place, "unseen")
+    site.delete("events")
+    pass_time()
+    site.restart("millrace.backup.enable=true")
+    backups.await_cut()
+    order = "restore", "--topic=events", "--as=again"
+    text = expect(rig, site, "a topic whose end no cut has seen is refused", 1, ["deleted in a gap"], *order)
+    expect(rig, site, "its last cut is taken on request", 0, [], *order, "--cut", re.search(r"--cut (\d+)", text)[1])
+    rig.checks.equal("it has the records before the gap", site.values("again-0"), ["early"])
+
+
+def time_of_missed_partition(rig):
+    _, site, backups = original(rig)
+    write_cuts(site, backups, place := site.create("events"), "kept")
+    site.stop()
+    shutil.copytree(folder := site.brokers[0].data / place, rig.folder / "copy")
+    write_cuts(site.start(), backups, place, "undone", "undone")
+    site.stop()
+    shutil.rmtree(folder)
+    shutil.copytree(rig.folder / "copy", folder)
+    site.start()
+    backups.wait(lambda found: found["missed_count"], "a cut misses the partition")
+    site.write(place, "other")
+    site.write(site.create("later"), "record")
+    began = now_millis()
+    site.write("later-0", "record")
+    when = backups.wait(lambda found: found["last_cut"]["time_ms"] > began and found["last_cut"]["time_ms"], "a partial cut follows")
+    expect(rig, site, "a time at which the partition had other records is refused", 1, ["--allow-partial"],
+           "restore", "--topic=events", "--as=again", f"--time={when}")
+
+
+def only_backup_is_foreign(rig):
+    store, site, backups = original(rig)
+    write_cuts(site, backups, site.create("events"), "record")
+    other = rig.new_site(store.properties(), 1, WITH_SECRET).start()
+    for words in ["verify"], ["restore", "--topic=events", "--as=events"]:
+        expect(rig, other, f"{words[0]} says whose backup it takes", 0, [f"another cluster, {site.cluster_id()}"], *words)
+
+
 def vanished_cuts(rig):
     store, site, backups = original(rig)
     place, cuts = site.create("events"), []
@@ -313,13 +356,15 @@ def without_secret(rig):
 
 
 def defaults(rig):
-    store, site, backups = original(rig, settings=["log.retention.ms=-1", "log.initial.task.delay.ms=600000"])
+    store, site, backups = original(rig, settings=["log.retention.ms=-1", "log.initial.task.delay.ms=600000",
+                                                   "log.cleaner.min.compaction.lag.ms=5000"])
     site.write(site.create("brief", settings={"retention.ms": "1"}), "one", "two")
     write_cuts(site, backups, site.create("lasting"), "record")
     target, backups = restore_target(rig, store, settings=["log.retention.ms=1"])
     expect(rig, target, "the plan names a default that differs", 0, ["had log.retention.ms=-1, and these have 1."], "restore")
     rig.checks.equal("the topics keep their retention", [target.settings(name)["retention.ms"] for name in ("brief", "lasting")],
                      ["1", "-1"])
+    rig.checks.equal("and the lag of compaction", target.settings("lasting").get("min.compaction.lag.ms"), "5000")
     forecast = "brief: retention.ms=1 would delete up to 2 records.\n"
     rig.checks.equal("confirm shows what it deletes", expect(rig, target, "in a dry run", 0, [], "confirm", "--dry-run"), forecast)
     keyboard, terminal = pty.openpty()
@@ -461,7 +506,8 @@ def window_moves_on(rig):
 
 PARTS = [dry_run, around_damage, around_lost_segment, partial_cuts, times, clock_behind, time_of_a_wrong_clock, gap_without_records,
          vanished_cuts, wrong_topic_deleted, cancelled_cluster, without_secret, defaults, drills, other_buckets, tiered_records_need_room,
-         left_out_offsets, room_never_comes, room_goes_after_the_plan, window_moves_on]
+         left_out_offsets, room_never_comes, room_goes_after_the_plan, window_moves_on, deleted_in_gap, time_of_missed_partition,
+         only_backup_is_foreign]
 
 if __name__ == "__main__":
     sys.exit(run_parts("restore_plans", PARTS, sys.argv[1], sys.argv[2:]))
