@@ -110,6 +110,10 @@ void ReplicaChecks::read(const std::string& machine, const Key& key, Partition& 
         while (batches.next()) {
             const kafka::BatchView& batch = batches.batch();
             if (!batch.checksum_holds()) {
+                if (std::ranges::count(partition.log().damage(), batch.base_offset().value(),
+                                       &broker::log::SegmentDamage::offset) > 0) {
+                    return;  // the broker has reported it, and it is read again after the repair
+                }
                 x_world.violation(fmt::format("{} holds a damaged batch at offset {} of {}",
                                               machine, batch.base_offset().value(),
                                               partition.id().to_string()));

@@ -283,9 +283,9 @@ class Recovery {
     Status cut(SegmentSet::Iterator at, const SegmentScan& scan, SegmentSet::Iterator last) {
         Segment& segment = *at->second;
         const BatchFault& fault = *scan.fault;
+        const bool is_harmed = segment.log_file()->harm() != LogFile::Harm::none;
         const bool is_torn = scan.next_offset >= x_bounds.synced_end &&
-                             !scan.has_batch_behind_fault &&
-                             segment.log_file()->harm() == LogFile::Harm::none &&
+                             !scan.has_batch_behind_fault && !is_harmed &&
                              !TRY(may_have_intact_batch(std::next(at), last));
         if (is_torn) {
             log_warning("log",
@@ -311,7 +311,22 @@ class Recovery {
                              fault.reason),
                  "the segment is damaged"});
         }
-        return segment.truncate(fault.position, scan.next_offset);
+        TRY(segment.truncate(fault.position, scan.next_offset));
+        return is_harmed ? check_kept_part(segment, scan.offset_limit) : Status{};
+    }
+
+    // The part that stays is a copy with zeros for unreadable pages, and the scan may have read
+    // only the headers of its batches.
+    static Status check_kept_part(Segment& segment, std::int64_t offset_limit) {
+        BatchCursor cursor = segment.cursor(0, kRecoveryWindowBytes);
+        cursor.expect_offsets(segment.base_offset(), offset_limit);
+        cursor.verify_checksums();
+        while (TRY(cursor.next_intact())) {
+        }
+        if (cursor.fault()) {
+            (void)segment.note_damage(*cursor.fault());
+        }
+        return {};
     }
 
     LogParts& x_log;

@@ -440,6 +440,23 @@ TEST_CASE("An unreadable end is not taken for a torn write") {
     REQUIRE(own.stray_bytes() == 5 * own.batch_bytes);
 }
 
+TEST_CASE("A batch that reaches into an unreadable end is known as damaged") {
+    Replica own;
+    LogConfig config = own.log().config();
+    config.segment_bytes = 1 << 20;
+    own.log().set_config(config);
+    REQUIRE(append(own.log(), make_batch({.value_bytes = 4096}), 5).ok());
+    own.fill(1);
+    own.end(false);
+    own.files.put("/logs/recovery-point-offset-checkpoint", as_bytes("0\n1\nt 0 37\n"));
+    own.files.make_unreadable(file_of(30),
+                              own.files.contents(file_of(30)).size() - own.batch_bytes);
+    own.start();
+    REQUIRE(own.log().log_end_offset() == 36);
+    REQUIRE(own.damaged() == Bases{30});
+    REQUIRE(own.log().damage().front().offset == 35);
+}
+
 TEST_CASE("Unreadable small files cost no record") {
     Replica own;
     own.end(GENERATE(false, true));
