@@ -17,13 +17,15 @@ constexpr std::size_t kLogsWithoutPause = 200;
 // Suspects are written before the high watermarks, which may be the evidence against them.
 constexpr std::array kCheckpointFiles{kSuspectFile, kRecoveryPointFile, kLogStartFile,
                                       kHighWatermarkFile, kCleanerFile};
-constexpr int kEpochFilesAtOnce = 16;
+constexpr std::size_t kEpochFilesMin = 16;
+constexpr std::size_t kEpochRoundsMax = 8;
 
 // These logs ask for another checkpoint when they are done, which then starts the next ones.
+// Each checkpoint visits all logs, so the number of rounds must not grow with them.
 void save_due_epochs(const std::vector<PartitionLog*>& logs) {
-    int count = 0;
-    for (auto at = logs.begin(); at != logs.end() && count < kEpochFilesAtOnce; ++at) {
-        count += (*at)->durability().save_epochs_if_due() ? 1 : 0;
+    std::size_t left = std::max(kEpochFilesMin, logs.size() / kEpochRoundsMax + 1);
+    for (auto at = logs.begin(); at != logs.end() && left > 0; ++at) {
+        left -= (*at)->durability().save_epochs_if_due() ? 1 : 0;
     }
 }
 

@@ -119,6 +119,21 @@ TEST_CASE("The file of the epochs is durable before a start would rely on it", "
     REQUIRE(world.stored_epochs() == "0\n2\n0 0\n1 1\n");
 }
 
+TEST_CASE("The epochs of many logs hold the recovery points back for few checkpoints", "[costs]") {
+    Costs world(400, false);
+    world.directory->start();
+    world.round();
+    world.elect();
+    world.round();
+    world.pass(10s);
+    for (int checkpoint = 0; checkpoint < 10; ++checkpoint) {
+        world.pass(50ms);
+    }
+    for (int i = 0; i < world.logs; ++i) {
+        REQUIRE(world.recovery_point(i) == 2);
+    }
+}
+
 TEST_CASE("An epoch that no recovery would correct leaves the file at once", "[costs]") {
     Costs world(1, false);
     world.round();
