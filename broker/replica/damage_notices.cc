@@ -4,12 +4,10 @@
 
 namespace millrace::broker::replica {
 
-void DamageNotices::send(ReplicaSet& replicas, const Connect& connect) {
+void DamageNotices::send(std::span<const Partition* const> partitions, std::int32_t own_id,
+                         const Connect& connect) {
     std::map<std::int32_t, kafka::OffsetForLeaderEpochRequest> notices;
-    for (const Partition* partition : replicas.all()) {
-        if (partition->leadership().replicas.size() < 2 || partition->log().damage().empty()) {
-            continue;
-        }
+    for (const Partition* partition : partitions) {
         for (const std::int32_t id : partition->leadership().replicas) {
             auto& topics = notices[id].topics;
             if (topics.empty() || topics.back().topic != partition->id().topic) {
@@ -20,7 +18,7 @@ void DamageNotices::send(ReplicaSet& replicas, const Connect& connect) {
             damaged.leader_epoch = kDamageNoticeEpoch;
         }
     }
-    notices.erase(replicas.surroundings().broker_id);
+    notices.erase(own_id);
     std::erase_if(x_peers, [&](const auto& peer) {
         return peer.second.has_failed || !notices.contains(peer.first);
     });

@@ -5,8 +5,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 
-#include "broker/replica/replica_set.h"
+#include "broker/replica/partition.h"
 #include "lib/kafka/client/client.h"
 
 namespace millrace::broker::replica {
@@ -20,8 +21,9 @@ class DamageNotices {
     // Returns null if the broker is not live.
     using Connect = std::function<std::unique_ptr<kafka::Client>(std::int32_t broker_id)>;
 
-    // To be called about once a second. It sends nothing while no log is damaged.
-    void send(ReplicaSet& replicas, const Connect& connect);
+    // To be called about once a second, with the partitions whose logs are damaged here.
+    void send(std::span<const Partition* const> partitions, std::int32_t own_id,
+              const Connect& connect);
 
  private:
     struct Peer {

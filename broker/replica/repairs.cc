@@ -83,7 +83,12 @@ std::unique_ptr<kafka::Client> Repairs::connect(const runtime::Endpoint& endpoin
 void Repairs::look() {
     x_runtime.loop.cancel(x_timer);
     x_timer = x_runtime.loop.run_after(kLookEvery, [this] { look(); });
-    x_notices.send(x_replicas, [this](std::int32_t id) {
+    std::vector<const Partition*> damaged;
+    std::ranges::copy_if(x_replicas.all(), std::back_inserter(damaged), [](const Partition* held) {
+        return (held->leadership().replicas.size() > 1 || held->log().remote()) &&
+               !held->log().damage().empty();
+    });
+    x_notices.send(damaged, x_options.broker_id, [this](std::int32_t id) {
         const auto endpoint = x_options.endpoint(id);
         return endpoint ? connect(*endpoint) : nullptr;
     });
@@ -92,9 +97,8 @@ void Repairs::look() {
     }
     std::map<SegmentId, Tries> known = std::exchange(x_damaged, {});
     std::multimap<Instant, std::pair<const Partition*, log::SegmentDamage>> by_time;
-    for (const Partition* partition : x_replicas.all()) {
-        if ((partition->leadership().replicas.size() < 2 && !partition->log().remote()) ||
-            partition->log().failed()) {
+    for (const Partition* partition : damaged) {
+        if (partition->log().failed()) {
             continue;
         }
         for (const log::SegmentDamage& damage : partition->log().damage()) {

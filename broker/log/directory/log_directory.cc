@@ -49,7 +49,6 @@ class LogDirectory::State : public DirectoryHome {
                         {.all = [this] { return logs.all(); },
                          .count = [this] { return logs.of(kCurrent).size(); }}) {}
 
-    std::uint64_t size_bytes() const;
     void check_every_second();
     void close_when_written(std::function<void(const Status&)> then);
     Status close_logs();
@@ -67,17 +66,11 @@ class LogDirectory::State : public DirectoryHome {
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
 };
 
-std::uint64_t LogDirectory::State::size_bytes() const {
+void LogDirectory::State::check_every_second() {
+    std::vector<std::shared_ptr<LogFile>> journaled;
     std::uint64_t size = 0;
     for (const auto& [partition, log] : logs.of(kCurrent)) {
         size += log->size_bytes();
-    }
-    return size;
-}
-
-void LogDirectory::State::check_every_second() {
-    std::vector<std::shared_ptr<LogFile>> journaled;
-    for (const auto& [partition, log] : logs.of(kCurrent)) {
         log->durability().flush_when_due();
         warn_once_of_remote_topic(*log, x_remote_topics);
         if (log->durability().is_journaled()) {
@@ -85,7 +78,6 @@ void LogDirectory::State::check_every_second() {
         }
     }
     writer().limit_dirty_bytes(journaled);
-    const std::uint64_t size = size_bytes();
     x_size_at_checkpoint = std::min(x_size_at_checkpoint, size);
     if (size - x_size_at_checkpoint >= options().checkpoint_bytes) {
         x_size_at_checkpoint = size;
@@ -233,7 +225,11 @@ void LogDirectory::set_producer_id_expiration(std::int64_t ms) {
     x_state->set_producer_id_expiration(ms);
 }
 std::uint64_t LogDirectory::size_bytes() const {
-    return x_state->size_bytes();
+    std::uint64_t size = 0;
+    for (const auto& [partition, log] : x_state->logs.of(kCurrent)) {
+        size += log->size_bytes();
+    }
+    return size;
 }
 const SpaceFigures& LogDirectory::space() const {
     return x_state->space().figures();
