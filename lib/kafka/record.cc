@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "lib/base/check.h"
 #include "lib/kafka/transaction_records.h"
@@ -38,6 +39,16 @@ void write_varint_bytes(wire::Writer& writer, const std::optional<BytesView>& by
 
 std::size_t size_of(const std::optional<BytesView>& bytes) {
     return bytes ? bytes->size() : 0;
+}
+
+// Seven bits go into a byte, and the sign takes one bit.
+std::size_t varint_size(std::int64_t value) {
+    const auto magnitude = static_cast<std::uint64_t>(value < 0 ? ~value : value);
+    return static_cast<std::size_t>(std::bit_width(magnitude)) / 7 + 1;
+}
+
+std::size_t written_size(const std::optional<BytesView>& bytes) {
+    return varint_size(bytes ? std::ssize(*bytes) : -1) + size_of(bytes);
 }
 
 }  // namespace
@@ -128,22 +139,28 @@ void RecordBatchBuilder::add_at(const Record& record) {
     if (x_count == 0) {
         x_base_timestamp = x_options.delete_horizon.value_or(record.timestamp);
     }
-    wire::Writer body;
-    body.reserve(size_of(record.key) + size_of(record.value) + 32);  // and the numbers around them
-    body.int8(0);                                                    // attributes
     // Times of old messages may be anything: unsigned arithmetic wraps, as the reader's does.
-    body.varlong(static_cast<std::int64_t>(static_cast<std::uint64_t>(record.timestamp) -
-                                           static_cast<std::uint64_t>(x_base_timestamp)));
-    body.varint(static_cast<std::int32_t>(record.offset - x_options.base_offset.value()));
-    write_varint_bytes(body, record.key);
-    write_varint_bytes(body, record.value);
-    body.varint(static_cast<std::int32_t>(record.headers.size()));
+    const auto time_delta = static_cast<std::int64_t>(static_cast<std::uint64_t>(record.timestamp) -
+                                                      static_cast<std::uint64_t>(x_base_timestamp));
+    const auto offset_delta =
+        static_cast<std::int32_t>(record.offset - x_options.base_offset.value());
+    std::size_t size = 1 + varint_size(time_delta) + varint_size(offset_delta) +
+                       written_size(record.key) + written_size(record.value) +
+                       varint_size(std::ssize(record.headers));
     for (const RecordHeader& header : record.headers) {
-        write_varint_bytes(body, as_bytes(header.key));
-        write_varint_bytes(body, header.value);
+        size += written_size(as_bytes(header.key)) + written_size(header.value);
     }
-    x_records.varint(static_cast<std::int32_t>(body.size()));
-    x_records.bytes(body.view());
+    x_records.varint(static_cast<std::int32_t>(size));
+    x_records.int8(0);  // attributes
+    x_records.varlong(time_delta);
+    x_records.varint(offset_delta);
+    write_varint_bytes(x_records, record.key);
+    write_varint_bytes(x_records, record.value);
+    x_records.varint(static_cast<std::int32_t>(record.headers.size()));
+    for (const RecordHeader& header : record.headers) {
+        write_varint_bytes(x_records, as_bytes(header.key));
+        write_varint_bytes(x_records, header.value);
+    }
     x_last_offset = record.offset;
     x_max_timestamp = std::max(x_max_timestamp, record.timestamp);
     ++x_count;

@@ -315,6 +315,27 @@ TEST_CASE("times that lie further apart than an int64 can say survive") {
     REQUIRE(reader.record().timestamp == kLast);
 }
 
+TEST_CASE("a record has the right length at each width of its numbers") {
+    RecordBatchBuilder builder(BatchOptions{});
+    builder.add(record("a", "1", 0));
+    for (int bits = 0; bits < 63; ++bits) {
+        const std::int64_t edge = std::int64_t{1} << bits;
+        for (const std::int64_t time : {edge - 1, edge, -edge, -edge - 1}) {
+            const std::string text(static_cast<std::size_t>(std::abs(time) % 10'000), 'x');
+            Record next = record(text, text, time);
+            next.headers = {{text, as_bytes(text)}};
+            builder.add(next);
+        }
+    }
+    const Bytes bytes = builder.build();
+    RecordReader reader = *RecordReader::open(parsed(bytes), 0);
+    int count = 0;
+    for (; reader.next(); ++count) {
+    }
+    REQUIRE(reader.status());
+    REQUIRE(count == builder.record_count());
+}
+
 TEST_CASE("batches follow one another until the last one that is cut short") {
     Bytes log = three_records({});
     BatchOptions second;
