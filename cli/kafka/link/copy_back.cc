@@ -25,6 +25,8 @@ constexpr int kAttemptsMax = 10;  // in a row without progress
 // It also gives a request that was lost with its connection time to arrive.
 constexpr Duration kAttemptPause = 1s;
 constexpr Duration kReportPause = 2s;
+// For this long after an acknowledgement, the source is taken to know the producer.
+constexpr Duration kProducerKnownTime = 1s;
 constexpr std::size_t kPartitionsAtOnce = 256;
 constexpr std::size_t kStepsAtOnce = 64;             // of one partition
 constexpr std::size_t kFetchedBytesMax = 48 << 20;   // by all partitions together
@@ -203,7 +205,7 @@ class RecordCopier {
     // together only after one of their producer has just been acknowledged.
     Job<> copy_rest(const ReturningPartition& partition, std::int64_t end, Pace& pace) {
         CopyPosition position = CO_TRY(co_await locate(partition));
-        while (position.offset < end) {
+        for (Instant known_until{}; position.offset < end;) {
             const auto steps = CO_TRY(co_await next_steps(partition, position, end, pace));
             if (steps.empty()) {
                 co_return fail(
@@ -211,14 +213,17 @@ class RecordCopier {
                     fmt::format("this cluster returns nothing at offset {}", position.offset));
             }
             for (auto next = steps.begin(); next != steps.end();) {
-                CO_TRY(co_await write(partition, *next++));
-                pace.failures = 0;
+                if (!next->continues || x_runner.loop().now() >= known_until) {
+                    CO_TRY(co_await write(partition, *next++));
+                    pace.failures = 0;
+                }
                 const std::span run(
                     next, std::ranges::find(next, steps.end(), false, &CopyStep::continues));
                 CO_TRY(co_await jobs::in_parallel(run.size(), kStepsAtOnce, [&](std::size_t i) {
                     return write(partition, run[i]);
                 }));
                 next += std::ssize(run);
+                known_until = x_runner.loop().now() + kProducerKnownTime;
             }
             pace.fetched_bytes = std::min(pace.fetched_bytes * 9 / 8, Pace().fetched_bytes);
         }
