@@ -260,9 +260,14 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
                 "the source does not show these topics, or the link leaves them out; "
                 "millrace link update changes its patterns");
         }
-        // The schemas that came unasked return with the first topic.
+        // The schemas that came unasked return when the link opens again, or with the last topic
+        // that was cut over. While another one is live here, its writers need them.
         const std::string name(kafka::kSchemasTopic);
-        if (link.have_schemas_left() ||
+        const bool has_live_topics = std::ranges::any_of(link.topics(), [&](const auto& topic) {
+            return topic.record->phase >= mirror::Phase::stopping && topic.name != name &&
+                   !trial.recalled.contains(topic.name);
+        });
+        if ((link.have_schemas_left() && (link.record.is_closed() || !has_live_topics)) ||
             (link.record.is_closed() && link.settings.implies_topic(name) &&
              !link.record.detached.contains(name) && services.metadata.topic(name) == nullptr)) {
             trial.recalled.insert(name);
@@ -448,6 +453,9 @@ Job<> LinkSetup::store(const Trial& trial) const {
         }
         for (const std::string& topic : trial.choice.created) {
             record.detached.erase(topic);
+        }
+        if (find_by(trial.choice.existing, kafka::kSchemasTopic, &Attachment::name) != nullptr) {
+            record.detached.erase(std::string(kafka::kSchemasTopic));
         }
         return {};
     };

@@ -474,8 +474,14 @@ def schemas_after_a_trial(rig):
     link.run("promote", "--topics", "t")
     await_round(link, "u")
     rig.checks.check("a later mirror lacks them", "link attach old --topics _schemas" in link.await_status("new schemas are not copied"))
+    link.run("failover", "--topics", "u")
+    rig.checks.check("they stay with a topic that is live here", "_schemas" not in link.run("attach", "--topics", "u"), link.printed)
     link.run("detach", "--topics", "_schemas")
-    rig.checks.equal("unless they are detached by name", link.describe()["problems"], [])
+    rig.checks.equal("detaching them by name ends the problem", link.describe()["problems"], [])
+    link.run("attach", "--topics", "_schemas")
+    link.source.write(SCHEMAS, "attached by name")
+    link.await_copy(SCHEMAS)
+    rig.checks.equal("attaching them takes that order back", link.describe()["detached_topics"], ["t"])
 
 
 def longer_history(rig):
