@@ -127,6 +127,7 @@ struct Disk {
     double bytes = 0;
     double share = 0;  // the bytes that it would have if all were equally full
     double room = 0;
+    double freed = 0;  // no arrival may count on it, because the moves run at the same time
 
     double excess() const { return bytes - share; }
 };
@@ -177,10 +178,11 @@ void even_out(std::int32_t broker, std::vector<Disk>& disks, const Restrictions&
         Disk& to = *std::ranges::min_element(disks, {}, &Disk::excess);
         const auto bytes = static_cast<double>(size);
         // A log nearly as large as the difference would only turn it round.
-        if (from->excess() > 0 && (from->room < 0 || is_uneven(*from) || is_uneven(to)) &&
+        if (from->excess() > 0 &&
+            (from->room + from->freed < 0 || is_uneven(*from) || is_uneven(to)) &&
             3 * bytes <= 2 * (from->excess() - to.excess()) && bytes <= std::min(to.room, budget)) {
             from->bytes -= bytes;
-            from->room += bytes;
+            from->freed += bytes;
             to.bytes += bytes;
             to.room -= bytes;
             budget -= bytes;

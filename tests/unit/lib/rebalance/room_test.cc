@@ -62,4 +62,18 @@ TEST_CASE("a log leaves a full directory, however small it is") {
     REQUIRE(lacks_room(snapshot, moves));
 }
 
+TEST_CASE("a full directory gets no logs in exchange for one that leaves it") {
+    constexpr std::int64_t kGigabyte = 1'000'000'000;
+    Directory full{.space = Space{10 * kGigabyte, 90 * kGigabyte, 100 * kGigabyte}};
+    Directory other{.space = Space{56 * kGigabyte, 44 * kGigabyte, 100 * kGigabyte}};
+    for (int i = 0; i < 25; ++i) {
+        (i < 3 ? full : other).logs[{"t", kafka::PartitionId(i)}] = (i < 3 ? 30 : 2) * kGigabyte;
+    }
+    Snapshot snapshot;
+    snapshot.brokers[0].directories = {{"/full", full}, {"/other", other}};
+    const std::vector<Move> moves = plan_directories(snapshot, {})->moves;
+    REQUIRE(moves.size() == 1);
+    REQUIRE_FALSE(lacks_room(snapshot, moves));
+}
+
 }  // namespace millrace::rebalance::room_test
