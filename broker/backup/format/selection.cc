@@ -237,15 +237,18 @@ class CutSelector {
     // A deletion waits for a cut, but not while cuts fail.
     Job<> check_deletion_seen() {
         const auto next = std::ranges::upper_bound(x_found.cuts, x_latest);
-        if (next == x_found.cuts.end() || misses_wanted(*x_loaded.at(x_latest))) {
+        if (next == x_found.cuts.end()) {
             co_return {};
         }
         const auto header = CO_TRY(if_intact(co_await x_backup.read_header(*next)));
         if (!header || header->interval_ms < 0) {
             co_return {};
         }
-        const std::int64_t until = std::max(x_latest.time_ms, header->previous_until_ms);
-        if (next->time_ms - until <= round_millis_max(x_loaded.at(x_latest)->header)) {
+        const bool lacks_cuts = header->previous_number > x_latest.number;
+        const std::int64_t until =
+            std::max(x_latest.time_ms, lacks_cuts ? -1 : header->previous_until_ms);
+        if (!lacks_cuts &&
+            next->time_ms - until <= round_millis_max(x_loaded.at(x_latest)->header)) {
             co_return {};
         }
         co_return object(fmt::format(

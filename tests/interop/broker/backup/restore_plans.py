@@ -242,15 +242,19 @@ def gap_without_records(rig):
         expect(rig, cluster, f"a gap in which {what} has changed is refused", 1, ["has a gap"], "restore", f"--time={gap}", *words)
 
 
-def deleted_in_gap(rig):
-    _, site, backups = original(rig)
-    write_cuts(site, backups, place := site.create("events"), "early")
+def delete_in_gap(site, backups, place):
     site.restart("millrace.backup.enable=false")
     site.write(place, "unseen")
     site.delete("events")
     pass_time()
     site.restart("millrace.backup.enable=true")
     backups.await_cut()
+
+
+def deleted_in_gap(rig):
+    _, site, backups = original(rig)
+    write_cuts(site, backups, place := site.create("events"), "early")
+    delete_in_gap(site, backups, place)
     order = "restore", "--topic=events", "--as=again"
     text = expect(rig, site, "a topic whose end no cut has seen is refused", 1, ["deleted in a gap"], *order)
     expect(rig, site, "its last cut is taken on request", 0, [], *order, "--cut", re.search(r"--cut (\d+)", text)[1])
@@ -275,6 +279,8 @@ def time_of_missed_partition(rig):
     when = backups.wait(lambda found: found["last_cut"]["time_ms"] > began and found["last_cut"]["time_ms"], "a partial cut follows")
     expect(rig, site, "a time at which the partition had other records is refused", 1, ["--allow-partial"],
            "restore", "--topic=events", "--as=again", f"--time={when}")
+    delete_in_gap(site, backups, place)
+    expect(rig, site, "and so is its end in a gap behind those cuts", 1, ["deleted in a gap"], "restore", "--topic=events", "--as=again")
 
 
 def only_backup_is_foreign(rig):
