@@ -91,6 +91,7 @@ def lone_record(bed):
     streams = bed.streams([topic], 1, 1)
     with Connection(bed.first.port) as consumer:
         while True:
+            send(bed.seconds(2))  # the load is steady, but the turns of the other systems have interrupted it
             calls = {SYSTEM_CALLS: count_calls()} if can_count else {}
             meter = bed.meter()
             load, usage = send(bed.seconds(2)), meter.stop()
