@@ -95,8 +95,9 @@ Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner
     }
     auto endpoints = TRY(with_context("the source", parse_bootstrap(addresses)));
     kafka::ClusterClientOptions options = TRY(cluster_options(properties));
-    options.connection.in_flight_max = options.connection.queued_max =
-        kPartitionsAtOnce * kStepsAtOnce;
+    // A request is copied when it is sent, and those that only wait there leave the cache.
+    options.connection.in_flight_max = 2 * kStepsAtOnce;
+    options.connection.queued_max = kPartitionsAtOnce * kStepsAtOnce;
     runner.when_slow(
         fmt::format("No answer from the source at {} yet.", unicode::visible(addresses)));
     return std::make_unique<kafka::ClusterClient>(runner.loop(), runner.network(),

@@ -62,7 +62,10 @@ class StepWriter {
         x_codec = batch.codec();
         if (is_large && can_keep(batch)) {
             TRY(fill_to(batch.base_offset().value()));
-            add_step(as_produced(batch), batch.record_count());
+            Bytes bytes = as_produced(batch);
+            const kafka::BatchOptions own = next_batch();
+            kafka::set_producer(bytes, own.producer_id, own.producer_epoch, own.base_sequence);
+            add_step(std::move(bytes), batch.record_count());
             return {};
         }
         auto reader = TRY(kafka::RecordReader::open(batch, kafka::kInflatedBytesMax));
@@ -73,7 +76,7 @@ class StepWriter {
             }
             TRY(fill_to(record.offset));
             if (!x_joined) {
-                x_joined.emplace(kafka::BatchOptions{.codec = x_codec});
+                x_joined.emplace(next_batch());
             }
             x_joined->add(record);
         }
@@ -111,13 +114,19 @@ class StepWriter {
         }
     }
 
-    void add_step(Bytes batch, std::int64_t count) {
+    // Describes the batch that begins at the position.
+    kafka::BatchOptions next_batch() {
         if (x_position.run_start < 0 || x_position.offset - x_position.run_start > kRunMax) {
             x_position.run_start = x_position.offset;
         }
-        kafka::set_producer(batch, kafka::ProducerId(x_id_base + x_position.run_start),
-                            kafka::ProducerEpoch(0),
-                            static_cast<std::int32_t>(x_position.offset - x_position.run_start));
+        kafka::BatchOptions options{.codec = x_codec};
+        options.producer_id = kafka::ProducerId(x_id_base + x_position.run_start);
+        options.producer_epoch = kafka::ProducerEpoch(0);
+        options.base_sequence = static_cast<std::int32_t>(x_position.offset - x_position.run_start);
+        return options;
+    }
+
+    void add_step(Bytes batch, std::int64_t count) {
         x_steps.push_back(
             {x_position.offset, count, std::move(batch), x_position.offset > x_position.run_start});
         x_position.offset += count;
