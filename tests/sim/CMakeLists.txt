@@ -125,6 +125,8 @@ millrace_short_world(estate 4 ${estate})
 add_test(NAME sim/estate_negative_control COMMAND sim_test --estate unannounced-cuts --expect-loss "no command has said so" --seeds 20)
 # In this seed a link without mirrors is promoted while another cluster has the source's address.
 add_test(NAME sim/estate_replaced_source_long COMMAND sim_test ${estate} --seed 663000006)
+# In this seed such a link is refused its promotion, because a topic here has the name of one at the source.
+add_test(NAME sim/estate_refused_promotion_long COMMAND sim_test ${estate} --seed 907030493)
 add_test(NAME sim/estate_determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 ${estate})
 add_test(NAME sim/estate_marks_long COMMAND sim_test ${estate} --expect-marks --first 1001 --seeds 500)
 set_tests_properties(sim/estate_marks_long PROPERTIES TIMEOUT 3600)

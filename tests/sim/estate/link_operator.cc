@@ -318,6 +318,12 @@ Status LinkOperator::cut_over(Location& site, LinkAction action, const std::stri
             return {};
         }
         TRY(action == LinkAction::promote ? tend(site, now) : unblock_cuts(site, now));
+        // A problem of the source hides the others in the status, so the refusal has to lead on.
+        if (says(answer, "a topic that is not copied") && !now.problems.empty() &&
+            now.problems.front().kind == "source") {
+            const std::vector<std::string> commands = commands_in(answer.error().message);
+            answer = obey(site, commands.at(x_estate.random.below(commands.size())), {}, "");
+        }
         if (state <
             (action == LinkAction::promote ? LinkState::promoting : LinkState::failing_over)) {
             answer = give(site, action, topic);
