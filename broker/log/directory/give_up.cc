@@ -118,8 +118,9 @@ class GiveUp {
                 x_next_offset = header->next_offset();
             }
             x_result.was_damaged |= cursor.fault().has_value();
-            position =
-                TRY(find_intact_batch(file, cursor.position() + 1, size, x_next_offset, x_limit));
+            // Offset 0 cannot follow other batches, so zeros have run into such a header.
+            position = TRY(find_intact_batch(file, cursor.position() + 1, size,
+                                             std::max<std::int64_t>(x_next_offset, 1), x_limit));
         }
         return fill_up_to(std::min(x_end, x_limit));
     }

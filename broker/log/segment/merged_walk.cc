@@ -116,14 +116,16 @@ Result<std::string_view> MergedWalk::find_doubt(const BatchHeader& header) {
     return is_confirmed ? "" : kWrongOffset;
 }
 
-// The damaged stretch ends at the next intact batch.
+// The damaged stretch ends at the next intact batch. Offset 0 cannot follow other batches, so zeros
+// have run into the header of such a batch.
 Status MergedWalk::skip_damage(const BatchFault& fault) {
     if (!x_first_fault) {
         x_first_fault = fault;
     }
     for (std::uint64_t position = fault.position;;) {
         const auto found = TRY(find_intact_batch(x_source.file, position + 1, x_source.facts.size,
-                                                 x_next_offset, x_source.facts.end_offset));
+                                                 std::max<std::int64_t>(x_next_offset, 1),
+                                                 x_source.facts.end_offset));
         if (!found) {
             x_take_until = x_source.end_offset;
             x_is_own_over = true;

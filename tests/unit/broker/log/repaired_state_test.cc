@@ -403,6 +403,25 @@ TEST_CASE("A repair is refused if a compressed set of an old format was compacte
     REQUIRE(pair.own.repair_one(pair.other).error().code == Errc::conflict);
 }
 
+TEST_CASE("A repair does not believe an offset that the damage has turned into zero") {
+    Pair pair(GENERATE(true, false));
+    for (const char* key : {"a", "b", "c"}) {
+        pair.put(key, "value");
+    }
+    pair.roll();
+    const std::string path = kFolder + segment_file_name(0, kLogSuffix);
+    const Bytes intact = pair.own.files.contents(path);
+    // The zeros end behind the offset of the second batch, which no checksum covers.
+    pair.own.spoil({0, 1}, [is_first = true](std::span<std::byte> batch) mutable {
+        const bool is_whole = std::exchange(is_first, false);
+        std::ranges::fill(is_whole ? batch : batch.first(sizeof(std::int64_t)), std::byte{0});
+    });
+
+    pair.own.repair_from(pair.other);
+
+    REQUIRE(pair.own.files.contents(path) == intact);
+}
+
 TEST_CASE("A repair restores the start of an epoch that lay in the damage") {
     Pair pair(false);
     for (const std::int32_t epoch : {0, 0, 1, 3, 3}) {
