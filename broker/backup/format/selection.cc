@@ -241,12 +241,12 @@ class CutSelector {
             co_return {};
         }
         const auto header = CO_TRY(if_intact(co_await x_backup.read_header(*next)));
-        if (!header || header->interval_ms < 0) {
+        if (header && header->interval_ms < 0) {
             co_return {};
         }
-        const bool lacks_cuts = header->previous_number > x_latest.number;
+        const bool lacks_cuts = header && header->previous_number > x_latest.number;
         const std::int64_t until =
-            std::max(x_latest.time_ms, lacks_cuts ? -1 : header->previous_until_ms);
+            std::max(x_latest.time_ms, header && !lacks_cuts ? header->previous_until_ms : -1);
         if (!lacks_cuts &&
             next->time_ms - until <= round_millis_max(x_loaded.at(x_latest)->header)) {
             co_return {};

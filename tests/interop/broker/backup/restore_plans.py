@@ -252,12 +252,20 @@ def delete_in_gap(site, backups, place):
 
 
 def deleted_in_gap(rig):
-    _, site, backups = original(rig)
+    store, site, backups = original(rig)
     write_cuts(site, backups, place := site.create("events"), "early")
     delete_in_gap(site, backups, place)
     order = "restore", "--topic=events", "--as=again"
     text = expect(rig, site, "a topic whose end no cut has seen is refused", 1, ["deleted in a gap"], *order)
-    expect(rig, site, "its last cut is taken on request", 0, [], *order, "--cut", re.search(r"--cut (\d+)", text)[1])
+    last = re.search(r"--cut (\d+)", text)[1]
+    site.restart()
+    site.write(site.create("later"), "record")
+    backups.await_cut()
+    following = min((key for key in store.objects() if "/cuts/" in key and key.rpartition("/")[2][:12] > last.zfill(12)),
+                    key=lambda key: key.rpartition("/")[2])
+    (store.folder / following).write_bytes(b"damaged")
+    expect(rig, site, "also if the cut behind the gap is damaged", 1, ["deleted in a gap"], *order)
+    expect(rig, site, "its last cut is taken on request", 0, [], *order, "--cut", last)
     rig.checks.equal("it has the records before the gap", site.values("again-0"), ["early"])
 
 
