@@ -13,6 +13,9 @@ namespace {
 // Everything in the vote of a server that may not lead, and so proposes nobody.
 constexpr std::int64_t kNobody = std::numeric_limits<std::int64_t>::min();
 
+// How often a vote for a joining server is repeated before its round ends. Servers that have not logged the reconfiguration ignore it.
+constexpr int kRepeatsForJoiner = 2;
+
 std::int64_t next(std::int64_t round) {
     return static_cast<std::int64_t>(static_cast<std::uint64_t>(round) + 1);
 }
@@ -142,6 +145,10 @@ ElectionStep Election::tick(Instant now) {
         x_to_tell.clear();
     }
     if (x_repeat_at && now >= *x_repeat_at) {
+        const bool is_for_joiner = x_vote.leader != kNobody && !x_views.may_lead(x_vote.leader);
+        if (is_for_joiner && !x_final_at && ++x_repeats > kRepeatsForJoiner) {
+            return look(x_mine, now);
+        }
         propose(x_vote, step);
         x_repeat_at = now + x_repeat.failed();
     }
@@ -156,16 +163,25 @@ std::optional<Instant> Election::deadline() const {
     return x_final_at && x_repeat_at ? std::min(x_final_at, x_repeat_at) : x_repeat_at;
 }
 
+// A server that votes only in the proposed view can have transactions that no other server has, and they may be committed. No other
+// server can lead it then. Not every server knows it, so it is a candidate only in every second round.
+bool Election::is_candidate(ServerId id) const {
+    return x_views.may_lead(id) || (x_vote.election_epoch % 2 == 0 && x_views.proposed != nullptr &&
+                                    x_views.proposed->weight(id) > 0);
+}
+
 Vote Election::own_vote() const {
-    if (!x_views.may_lead(x_options.me)) {
+    if (!is_candidate(x_options.me)) {
         return {kNobody, kNobody, x_vote.election_epoch, kNobody};
     }
     return {x_options.me, x_mine.zxid, x_vote.election_epoch, x_mine.epoch};
 }
 
 bool Election::is_better(const Vote& vote, const Vote& than) const {
-    return x_views.may_lead(vote.leader) && std::tie(vote.peer_epoch, vote.zxid, vote.leader) >
-                                                std::tie(than.peer_epoch, than.zxid, than.leader);
+    const auto rank = [this](const Vote& of) {
+        return std::tuple(of.peer_epoch, of.zxid, x_views.may_lead(of.leader), of.leader);
+    };
+    return is_candidate(vote.leader) && rank(vote) > rank(than);
 }
 
 void Election::say(std::vector<ServerId> to, ElectionStep& step) const {
@@ -180,6 +196,7 @@ void Election::propose(const Vote& vote, ElectionStep& step) {
     if (vote != x_vote) {
         x_vote = vote;
         x_final_at.reset();
+        x_repeats = 0;
     }
     std::set<ServerId> others = x_views.voters();
     others.erase(x_options.me);

@@ -94,7 +94,7 @@ struct QuorumViews {
     std::int64_t last_version() const;
     bool is_voter(ServerId id) const;
     std::set<ServerId> voters() const;
-    // Voters of weight 0 are never elected, nor those of the proposed view alone: not everybody knows them.
+    // Whether the server has a weight in the view in force, so that every server accepts it as a candidate.
     bool may_lead(ServerId id) const;
     bool is_quorum(const std::set<ServerId>& ids) const;
     bool is_quorum_if(const std::function<bool(ServerId)>& is_in) const;

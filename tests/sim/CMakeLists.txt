@@ -48,6 +48,7 @@ add_test(NAME sim/determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determ
 add_test(NAME sim/negative_control COMMAND sim_test --lying-disks --seeds 20)
 add_test(NAME sim/ensembles_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4 --ensemble)
+add_test(NAME sim/ensembles_joiner_ahead COMMAND sim_test --ensemble --seed 566384367410)
 add_test(NAME sim/ensembles_negative_control COMMAND sim_test --ensemble --lying-disks --seeds 20)
 add_test(NAME sim/transactions_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 2 --transactions)
@@ -181,7 +182,7 @@ add_test(NAME sim/removals_negative_control COMMAND sim_test --storage unordered
 add_test(NAME sim/ensembles_long COMMAND sim_test --ensemble --first 1001 --seeds 300)
 add_test(NAME sim/transactions_long COMMAND sim_test --transactions --first 1001 --seeds 300)
 set_tests_properties(sim/ensembles_long sim/transactions_long PROPERTIES TIMEOUT 3600)
-set_tests_properties(sim/regressions sim/determinism sim/negative_control
+set_tests_properties(sim/regressions sim/determinism sim/negative_control sim/ensembles_joiner_ahead
                      sim/ensembles_determinism sim/ensembles_negative_control sim/transactions_determinism
                      PROPERTIES TIMEOUT 300)
 

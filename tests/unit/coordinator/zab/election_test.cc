@@ -290,6 +290,43 @@ TEST_CASE("while a reconfiguration is proposed a server is elected that everybod
     REQUIRE(one.state() == ServerState::leading);
 }
 
+TEST_CASE("a joining server with the longest log is elected in the second round") {
+    const QuorumViews views{view_of("server.1=a:1:2"),
+                            view_of("server.1=a:1:2\nserver.2=b:1:2\nversion=7")};
+    const std::int64_t joiner_has = GENERATE(7, 8);
+    Election member({.me = 1}, views);
+    Election joiner({.me = 2}, views);
+    const auto elect = [&] {
+        (void)member.look({.epoch = 0, .zxid = 7}, at(0s));
+        (void)joiner.look({.epoch = 0, .zxid = joiner_has}, at(0s));
+        for (int exchange = 0; exchange < 2; ++exchange) {
+            (void)joiner.receive(1, member.linked(2, at(1ms)).notification, at(1ms));
+            (void)member.receive(2, joiner.linked(1, at(1ms)).notification, at(1ms));
+        }
+        REQUIRE(member.state() != ServerState::looking);
+        REQUIRE(joiner.state() != ServerState::looking);
+        REQUIRE(member.vote() == joiner.vote());
+        return member.vote().leader;
+    };
+    REQUIRE(elect() == 1);
+    REQUIRE(elect() == (joiner_has == 8 ? 2 : 1));
+}
+
+TEST_CASE("a round ends if too few servers know the joining server that it would elect") {
+    const std::string both = "server.1=a:1:2\nserver.2=b:1:2\n";
+    const QuorumViews views{view_of(both), view_of(both + "server.3=c:1:2\nversion=7")};
+    Election one({.me = 1}, views);
+    (void)one.look({.epoch = 0, .zxid = 7}, at(0s));
+    const Vote joiner{.leader = 3, .zxid = 8, .election_epoch = 2, .peer_epoch = 0};
+    (void)one.receive(3, says(ServerState::looking, joiner), at(1ms));
+    REQUIRE(one.vote() == joiner);
+    for (int repeat = 0; repeat < 4; ++repeat) {
+        (void)one.tick(*one.deadline());
+        one.invariants();
+    }
+    REQUIRE(one.vote() == Vote{1, 7, 3, 0});
+}
+
 TEST_CASE("who alone has logged a reconfiguration finds the leader that goes on without it") {
     Election election({.me = 2}, {view_of("server.2=b:1:2:observer\nserver.3=c:1:2"),
                                   view_of("server.2=b:1:2\nserver.3=c:1:2\nversion=400000004")});
