@@ -40,6 +40,8 @@ function(millrace_binary name)
     # Strings share their ends. Equal functions are folded even if their addresses are taken, which no program compares.
     target_link_options(${name} PRIVATE LINKER:-O2)
     target_link_libraries(${name} PRIVATE -Wl,--icf=all PkgConfig::jemalloc)
+    # The initializers of static libraries are placed together, so that a start does not map the code that lies between them.
+    target_link_options(${name} PRIVATE LINKER:-z,keep-text-section-prefix)
     # The loader searches the libraries in this order for each of thousands of symbols, most of which these four define.
     # jemalloc must precede the two libraries whose allocator it replaces.
     target_link_options(${name} PRIVATE -Wl,--as-needed,-lcrypto,-ljemalloc,-lstdc++,-lc)

@@ -9,6 +9,7 @@ from broker_cluster import temporary_folder
 from harness.servers.registry_process import Registry
 from harness.servers.sites import millrace_site
 from processes import output_of, rss_mib, status_mib
+from testbed import evict
 
 VERSIONS = 10
 # The names of the figures that goals.py reads.
@@ -65,6 +66,8 @@ def many_schemas(options):
     with contextlib.ExitStack() as stack:
         folder = temporary_folder(stack)
         site = millrace_site(stack, options.bin, folder / "site").start()
+        # A fault maps a whole folio of the page cache, and the folios of a file that was just written or copied are larger.
+        evict([options.bin / "millrace"])
         registry = Registry(stack, options.bin, folder, site.addresses)
         registry.ask("GET /subjects")
         empty = rss_mib(registry.process.pid)
