@@ -509,4 +509,14 @@ TEST_CASE("Records that are given up leave the bounds of the log and all other r
     REQUIRE(own.damaged().empty());
 }
 
+TEST_CASE("A batch whose offset the damage has turned into zero is given up too") {
+    Replica own;
+    own.end(true);
+    own.change(file_of(0), [&own](Bytes& bytes) {
+        std::fill_n(bytes.begin(), own.batch_bytes + sizeof(std::int64_t), std::byte{0});
+    });
+    REQUIRE(give_up_records(own.files, {"/logs", "t-0", 0}).value().ranges ==
+            std::vector{std::pair<std::int64_t, std::int64_t>(0, 1)});
+}
+
 }  // namespace missing_segments_test
