@@ -13,7 +13,7 @@ namespace {
 // Everything in the vote of a server that may not lead, and so proposes nobody.
 constexpr std::int64_t kNobody = std::numeric_limits<std::int64_t>::min();
 
-// How often a vote for a joining server is repeated before its round ends. Servers that have not logged the reconfiguration ignore it.
+// How often a vote for a joining server is repeated in one round before it is withdrawn.
 constexpr int kRepeatsForJoiner = 2;
 
 std::int64_t next(std::int64_t round) {
@@ -40,6 +40,7 @@ ElectionStep Election::look(const LoggedHistory& mine, Instant now) {
     x_final_at.reset();
     x_tell_at.reset();
     x_vote.election_epoch = next(x_vote.election_epoch);
+    x_repeats = 0;
     x_repeat.reset();
     x_repeat_at = now + x_repeat.failed();
     ElectionStep step;
@@ -145,11 +146,8 @@ ElectionStep Election::tick(Instant now) {
         x_to_tell.clear();
     }
     if (x_repeat_at && now >= *x_repeat_at) {
-        const bool is_for_joiner = x_vote.leader != kNobody && !x_views.may_lead(x_vote.leader);
-        if (is_for_joiner && !x_final_at && ++x_repeats > kRepeatsForJoiner) {
-            return look(x_mine, now);
-        }
-        propose(x_vote, step);
+        const bool withdraws = votes_for_joiner() && !x_final_at && ++x_repeats > kRepeatsForJoiner;
+        propose(withdraws ? best_vote() : x_vote, step);
         x_repeat_at = now + x_repeat.failed();
     }
     conclude(now, step);
@@ -164,10 +162,24 @@ std::optional<Instant> Election::deadline() const {
 }
 
 // A server that votes only in the proposed view can have transactions that no other server has, and they may be committed. No other
-// server can lead it then. Not every server knows it, so it is a candidate only in every second round.
+// server can lead it then. Java servers and those without the proposal never vote for it, so it is a candidate only for a while.
 bool Election::is_candidate(ServerId id) const {
-    return x_views.may_lead(id) || (x_vote.election_epoch % 2 == 0 && x_views.proposed != nullptr &&
+    return x_views.may_lead(id) || (x_repeats <= kRepeatsForJoiner && x_views.proposed != nullptr &&
                                     x_views.proposed->weight(id) > 0);
+}
+
+bool Election::votes_for_joiner() const {
+    return x_vote.leader != kNobody && !x_views.may_lead(x_vote.leader);
+}
+
+Vote Election::best_vote() const {
+    Vote best = own_vote();
+    for (const auto& [id, heard] : x_heard) {
+        if (heard.vote.election_epoch == best.election_epoch && is_better(heard.vote, best)) {
+            best = heard.vote;
+        }
+    }
+    return best;
 }
 
 Vote Election::own_vote() const {
@@ -196,7 +208,6 @@ void Election::propose(const Vote& vote, ElectionStep& step) {
     if (vote != x_vote) {
         x_vote = vote;
         x_final_at.reset();
-        x_repeats = 0;
     }
     std::set<ServerId> others = x_views.voters();
     others.erase(x_options.me);
@@ -212,12 +223,15 @@ void Election::hear_vote(ServerId from, const Vote& vote, ElectionStep& step) {
         std::erase_if(x_heard,
                       [](const auto& heard) { return heard.second.state == ServerState::looking; });
         x_final_at.reset();
+        x_repeats = 0;
         x_vote.election_epoch = vote.election_epoch;
         propose(is_better(vote, own_vote()) ? vote : own_vote(), step);
     } else if (is_better(vote, x_vote)) {
         propose(vote, step);
-    } else if (x_views.is_voter(x_options.me) && (is_better(x_vote, vote) || vote.leader == from)) {
+    } else if (x_views.is_voter(x_options.me) && !votes_for_joiner() &&
+               (is_better(x_vote, vote) || vote.leader == from)) {
         // It may have followed the former leader still when it was told, and passed over it.
+        // A server that refuses a joining candidate would answer each such answer.
         say({from}, step);
     }
     // Votes for nobody make no quorum.

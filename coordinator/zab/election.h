@@ -91,6 +91,8 @@ class Election {
 
     bool has_begun() const { return x_state != ServerState::looking || x_repeat_at.has_value(); }
     bool is_candidate(ServerId id) const;
+    bool votes_for_joiner() const;
+    Vote best_vote() const;
     Vote own_vote() const;
     bool is_better(const Vote& vote, const Vote& than) const;
     void say(std::vector<ServerId> to, ElectionStep& step) const;
@@ -116,7 +118,7 @@ class Election {
 
     Backoff x_repeat{x_options.repeat_min, x_options.repeat_max};
     std::optional<Instant> x_repeat_at;
-    int x_repeats = 0;                  // of the present vote, if it is for a joining server
+    int x_repeats = 0;                  // of votes for joining servers in this round
     std::optional<Instant> x_final_at;  // set while a quorum votes as this server does
     std::set<ServerId> x_to_tell;       // who hears of the end of the election without asking again
     std::optional<Instant> x_tell_at;

@@ -290,41 +290,42 @@ TEST_CASE("while a reconfiguration is proposed a server is elected that everybod
     REQUIRE(one.state() == ServerState::leading);
 }
 
-TEST_CASE("a joining server with the longest log is elected in the second round") {
+TEST_CASE("a joining server is elected only if its log is the longest") {
     const QuorumViews views{view_of("server.1=a:1:2"),
                             view_of("server.1=a:1:2\nserver.2=b:1:2\nversion=7")};
     const std::int64_t joiner_has = GENERATE(7, 8);
     Election member({.me = 1}, views);
     Election joiner({.me = 2}, views);
-    const auto elect = [&] {
-        (void)member.look({.epoch = 0, .zxid = 7}, at(0s));
-        (void)joiner.look({.epoch = 0, .zxid = joiner_has}, at(0s));
-        for (int exchange = 0; exchange < 2; ++exchange) {
-            (void)joiner.receive(1, member.linked(2, at(1ms)).notification, at(1ms));
-            (void)member.receive(2, joiner.linked(1, at(1ms)).notification, at(1ms));
-        }
-        REQUIRE(member.state() != ServerState::looking);
-        REQUIRE(joiner.state() != ServerState::looking);
-        REQUIRE(member.vote() == joiner.vote());
-        return member.vote().leader;
-    };
-    REQUIRE(elect() == 1);
-    REQUIRE(elect() == (joiner_has == 8 ? 2 : 1));
+    (void)member.look({.epoch = 0, .zxid = 7}, at(0s));
+    (void)joiner.look({.epoch = 0, .zxid = joiner_has}, at(0s));
+    for (int exchange = 0; exchange < 2; ++exchange) {
+        (void)joiner.receive(1, member.linked(2, at(1ms)).notification, at(1ms));
+        (void)member.receive(2, joiner.linked(1, at(1ms)).notification, at(1ms));
+    }
+    REQUIRE(member.state() != ServerState::looking);
+    REQUIRE(joiner.state() != ServerState::looking);
+    REQUIRE(member.vote() == joiner.vote());
+    REQUIRE(member.vote().leader == (joiner_has == 8 ? 2 : 1));
 }
 
-TEST_CASE("a round ends if too few servers know the joining server that it would elect") {
+TEST_CASE("a vote for a joining server that finds no quorum is withdrawn within its round") {
     const std::string both = "server.1=a:1:2\nserver.2=b:1:2\n";
-    const QuorumViews views{view_of(both), view_of(both + "server.3=c:1:2\nversion=7")};
-    Election one({.me = 1}, views);
+    Election one({.me = 1}, {view_of(both), view_of(both + "server.3=c:1:2\nversion=7")});
     (void)one.look({.epoch = 0, .zxid = 7}, at(0s));
-    const Vote joiner{.leader = 3, .zxid = 8, .election_epoch = 2, .peer_epoch = 0};
+    const Vote joiner{.leader = 3, .zxid = 8, .election_epoch = 1, .peer_epoch = 0};
+    const Vote member{.leader = 2, .zxid = 7, .election_epoch = 1, .peer_epoch = 0};
     (void)one.receive(3, says(ServerState::looking, joiner), at(1ms));
-    REQUIRE(one.vote() == joiner);
-    for (int repeat = 0; repeat < 4; ++repeat) {
+    REQUIRE(one.receive(2, says(ServerState::looking, member), at(2ms)).to.empty());
+    // A Java server may have won by the vote that this server had before it heard the joining one.
+    const ServerState state = GENERATE(ServerState::looking, ServerState::leading);
+    (void)one.receive(2, says(state, member), at(3ms));
+    for (int repeat = 0; repeat < 3; ++repeat) {
+        REQUIRE(one.vote() == joiner);
         (void)one.tick(*one.deadline());
         one.invariants();
     }
-    REQUIRE(one.vote() == Vote{1, 7, 3, 0});
+    REQUIRE(one.vote() == member);
+    REQUIRE((one.state() == ServerState::following) == (state == ServerState::leading));
 }
 
 TEST_CASE("who alone has logged a reconfiguration finds the leader that goes on without it") {
@@ -399,11 +400,17 @@ TEST_CASE("votes for nobody elect nobody") {
     const std::string one = "server.1=a:1:2\n";
     Election joiner({.me = 2},
                     {view_of(one + "version=1\n"), view_of(one + "server.2=b:1:2\nversion=2\n")});
-    const ElectionStep own = joiner.look({.epoch = 0, .zxid = 5}, at(0s));
-    const ElectionStep step = joiner.receive(1, own.notification, at(1ms));
-    REQUIRE(step.to.empty());
-    REQUIRE_FALSE(step.over);
-    REQUIRE_FALSE(joiner.tick(at(1s)).over);
+    Election stranger({.me = 1}, {view_of("server.3=c:1:2\n"), nullptr});
+    const Notification nobody = stranger.look({.epoch = 0, .zxid = 5}, at(0s)).notification;
+    (void)joiner.look({.epoch = 0, .zxid = 5}, at(0s));
+    for (int repeat = 0; repeat < 5; ++repeat) {
+        const Instant now = *joiner.deadline();
+        REQUIRE_FALSE(joiner.tick(now).over);
+        const ElectionStep step = joiner.receive(1, nobody, now);
+        REQUIRE(step.to.empty());
+        REQUIRE_FALSE(step.over);
+    }
+    REQUIRE(joiner.vote() == nobody.vote);
     joiner.invariants();
 }
 
