@@ -56,11 +56,13 @@ std::vector<MirrorTopic> chosen_topics(const LinkContext& link, const std::set<s
 
 Result<OrderPlan> plan_promotion(const LinkRunner& runner, const std::vector<MirrorTopic>& topics,
                                  bool is_whole) {
-    if (const auto obstacles = promotion_obstacles(runner.context(), topics); !obstacles.empty()) {
+    const LinkContext& link = runner.context();
+    if (const auto obstacles = promotion_obstacles(link, with_schemas(link, topics));
+        !obstacles.empty()) {
         return refuse_order(obstacles.front());
     }
-    if (is_whole && !runner.refused_topics().empty()) {
-        return refuse_order("the promotion would wait for " + runner.refused_topics());
+    if (const std::string refused = runner.refused_topics(is_whole); !refused.empty()) {
+        return refuse_order("the promotion would wait for " + refused);
     }
     OrderPlan plan;
     for (const MirrorTopic& topic : topics) {

@@ -22,8 +22,8 @@ class LinkRunner {
     LinkStatus status(bool with_partitions) const;
     // Lists what only the source can tell. It ends in time even if the runner is destroyed.
     Future<Findings> check();
-    std::string refused_topics() const {
-        return x_work == nullptr ? "" : x_work->topics().refused();
+    std::string refused_topics(bool is_whole) const {
+        return x_work == nullptr ? "" : x_work->topics().obstacle(is_whole);
     }
     const LinkContext& context() const { return x_link; }
 

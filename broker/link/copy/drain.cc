@@ -33,6 +33,17 @@ std::vector<std::string> promotion_obstacles(const LinkContext& link,
     return obstacles;
 }
 
+std::vector<MirrorTopic> with_schemas(const LinkContext& link,
+                                      const std::vector<MirrorTopic>& topics) {
+    std::vector<MirrorTopic> all = link.topics();
+    std::erase_if(all, [&](const MirrorTopic& topic) {
+        return !std::ranges::binary_search(topics, topic.name, {}, &MirrorTopic::name) &&
+               (topic.name != kafka::kSchemasTopic ||
+                topic.record->phase >= mirror::Phase::stopping);
+    });
+    return all;
+}
+
 std::vector<MirrorTopic> Drain::draining() const {
     std::vector<MirrorTopic> topics = x_link.topics();
     std::erase_if(topics, [](const MirrorTopic& topic) {
@@ -64,12 +75,13 @@ Job<> Drain::look(bool has_settings) {
     const std::vector<MirrorTopic> topics = draining();
     const bool is_whole = x_link.record.phase == LinkPhase::promoting;
     CO_TRY(with_context("the source", co_await x_topics.read_metadata()));
+    const std::vector<MirrorTopic> watched = is_whole ? topics : with_schemas(x_link, topics);
     DrainWatch::Look seen;
-    seen.copied = CO_TRY(copied_ends(topics, is_whole));
+    seen.copied = CO_TRY(copied_ends(watched, is_whole));
     seen.group_offsets =
         CO_TRY(with_context("the offsets of the groups", co_await x_offsets.run(true))).fingerprint;
-    seen.source = CO_TRY(co_await ask_source_ends(x_link, topics, SourceEnd::high_watermark));
-    seen.stable = CO_TRY(co_await ask_source_ends(x_link, topics, SourceEnd::last_stable));
+    seen.source = CO_TRY(co_await ask_source_ends(x_link, watched, SourceEnd::high_watermark));
+    seen.stable = CO_TRY(co_await ask_source_ends(x_link, watched, SourceEnd::last_stable));
     const auto awaited = x_watch.see(seen, begun, loop.now(), x_link.settings.quiet_time);
     x_awaited = awaited.value_or("");
     if (awaited) {
@@ -80,9 +92,9 @@ Job<> Drain::look(bool has_settings) {
 
 Result<Ends> Drain::copied_ends(const std::vector<MirrorTopic>& topics, bool is_whole) const {
     Ends copied;
-    std::string missing = is_whole ? x_topics.missing() : "";
-    if (is_whole && missing.empty()) {
-        missing = x_topics.refused();
+    std::string missing = x_topics.missing(is_whole);
+    if (missing.empty()) {
+        missing = x_topics.obstacle(is_whole);
     }
     std::vector<MirrorTopic> taken;
     for (const MirrorTopic& topic : x_link.topics()) {

@@ -157,9 +157,8 @@ std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() 
         }
     };
     add("topics", x_topics.refused());
-    add("schemas", x_link.record.is_closed() ? "" : x_topics.schemas_problem());
+    add("schemas", x_topics.schemas_problem());
     if (x_link.has_fetching_topics()) {
-        add("schemas", x_link.have_schemas_left() ? x_topics.left_schemas_problem() : "");
         add("groups", summary_of(x_offsets.last().conflicts));
         add("differences", summary_of(x_offsets.last().differences));
     }

@@ -65,19 +65,19 @@ TopicChoice TopicCopy::choose(const SourceLinks& source_links) const {
                           x_link.record.detached, services.loop.wall_now().millis});
 }
 
-std::string TopicCopy::missing() const {
+std::string TopicCopy::missing(bool is_whole) const {
     if (!x_link.metadata) {
         return "the topics of the source";
     }
     const TopicChoice choice = choose(x_source_links);
     for (const std::string& name : choice.created) {
-        if (x_schemas_problem.empty() || !x_link.settings.implies_topic(name)) {
+        if (name == kafka::kSchemasTopic ? x_schemas_read.has_value() : is_whole) {
             return "the topic " + name;
         }
     }
     for (const MirrorTopic& topic : x_link.topics()) {
         const auto* theirs = topic.record->fetches() ? x_link.at_source(topic) : nullptr;
-        if (theirs != nullptr &&
+        if (is_whole && theirs != nullptr &&
             theirs->partitions.size() >
                 x_link.controls.services.metadata.partition_count(topic.name)) {
             return "the new partitions of " + topic.name;
@@ -90,16 +90,38 @@ std::string TopicCopy::refused() const {
     const TopicChoice choice = choose(x_source_links);
     std::vector<std::string> refusals;
     for (const auto& [name, why] : choice.refusals) {
-        if (!x_link.settings.implies_topic(name)) {
+        if (name != kafka::kSchemasTopic) {
             refusals.push_back(with_ways_on(x_link.name, name, why));
         }
     }
     return refusals.empty() ? "" : "a topic that is not copied: " + summary_of(refusals);
 }
 
-std::string TopicCopy::left_schemas_problem() const {
-    return with_ways_on(x_link.name, std::string(kafka::kSchemasTopic),
-                        "the source's new schemas are not copied, because _schemas was cut over");
+std::string TopicCopy::schemas_problem() const {
+    const std::string name(kafka::kSchemasTopic);
+    // A topic that is being promoted may follow the schemas, as after a crash in their cut-over.
+    const auto stays = [](const MirrorTopic& topic) {
+        return topic.record->phase < mirror::Phase::draining;
+    };
+    if (!x_link.record.is_closed() && x_link.have_schemas_left() &&
+        std::ranges::any_of(x_link.topics(), stays)) {
+        return with_ways_on(
+            x_link.name, name,
+            "the source's new schemas are not copied, because _schemas was cut over");
+    }
+    const TopicChoice choice = choose(x_source_links);
+    const std::string* refusal = find_value(choice.refusals, name);
+    if (refusal == nullptr && (x_schemas_read || std::ranges::count(choice.created, name) == 0)) {
+        return "";
+    }
+    return "the source's schemas are not copied, so an id may mean another schema here: " +
+           (x_schemas_read ? with_ways_on(x_link.name, name, *refusal)
+                           : x_schemas_read.error().message);
+}
+
+std::string TopicCopy::obstacle(bool is_whole) const {
+    const std::string schemas = schemas_problem();
+    return !schemas.empty() ? "a remedy: " + schemas : is_whole ? refused() : "";
 }
 
 Job<> TopicCopy::run() {
@@ -134,16 +156,12 @@ Future<> TopicCopy::add_partitions() {
 Job<> TopicCopy::take_topics() {
     if (const TopicChoice all = choose({}); all.created.empty() && all.refusals.empty()) {
         x_settings_wait = {};
-        x_schemas_problem.clear();
+        x_schemas_read = {};
         co_return {};
     }
     x_source_links = CO_TRY(co_await ask_source_links(*x_link.source, x_link.settings.is_reverse));
     TopicChoice choice = choose(x_source_links);
-    const Status schemas = co_await judge_schemas(choice);
-    x_schemas_problem =
-        schemas ? ""
-                : "the source's schemas are not copied, so an id may mean another schema here: " +
-                      schemas.error().message;
+    x_schemas_read = co_await try_schemas(choice);
     x_has_changed |= !choice.created.empty();
     choice.created.resize(std::min(choice.created.size(), kCreatedPerRoundMax));
     const Status created = co_await create_with_settings(choice.created);
@@ -151,12 +169,11 @@ Job<> TopicCopy::take_topics() {
     co_return created;
 }
 
-// A mirror that cannot be filled would hold up a link whose owner has never asked for it.
-Job<> TopicCopy::judge_schemas(TopicChoice& choice) {
+// A link whose owner has never asked for the schemas makes no mirror that it cannot fill.
+Job<> TopicCopy::try_schemas(TopicChoice& choice) {
     const std::string name(kafka::kSchemasTopic);
-    const std::string* refusal = find_value(choice.refusals, name);
     if (!x_link.settings.implies_topic(name) ||
-        (refusal == nullptr && std::ranges::count(choice.created, name) == 0)) {
+        (!choice.refusals.contains(name) && std::ranges::count(choice.created, name) == 0)) {
         co_return {};
     }
     if (const Status read = co_await try_reading(x_link, name); !read) {
@@ -164,8 +181,7 @@ Job<> TopicCopy::judge_schemas(TopicChoice& choice) {
         std::erase_if(choice.existing, [&](const Attachment& topic) { return topic.name == name; });
         co_return with_context("the link needs Read on _schemas, or --no-schemas", read);
     }
-    co_return refusal == nullptr ? Status()
-                                 : fail(Errc::conflict, with_ways_on(x_link.name, name, *refusal));
+    co_return {};
 }
 
 // An empty topic of schemas, and what the source of a reversed link promotes later. Nothing is cut.

@@ -20,13 +20,14 @@ class TopicCopy {
     // Makes the changes that this metadata asks for.
     Job<> run();
     // What the source was last seen with, and is not here yet. It is empty if nothing is missing.
-    std::string missing() const;
-    // The same for topics that match and cannot be copied.
+    // Unless is_whole is set, only the schemas count, which every topic may need.
+    std::string missing(bool is_whole = true) const;
+    // The same for the other topics that match and cannot be copied.
     std::string refused() const;
-    // Why the source's schemas are not copied, if only the default asks for them.
-    const std::string& schemas_problem() const { return x_schemas_problem; }
-    // The same for schemas that have left with the last mirror, while others have come since.
-    std::string left_schemas_problem() const;
+    // Why the source's schemas are not copied, although no order has left them out.
+    std::string schemas_problem() const;
+    // Which of these two a promotion would wait for.
+    std::string obstacle(bool is_whole) const;
     // Whether the last round has made a change, which the next one should check.
     bool has_changed() const { return x_has_changed; }
 
@@ -36,7 +37,7 @@ class TopicCopy {
     Job<> take_topics();
     Job<> create_with_settings(std::vector<std::string> names);
     Future<> create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings);
-    Job<> judge_schemas(TopicChoice& choice);
+    Job<> try_schemas(TopicChoice& choice);
     Job<> attach_unasked(std::vector<Attachment> topics);
     std::int16_t replication_factor(const mirror::SourceMetadata::Topic& theirs) const;
 
@@ -44,7 +45,7 @@ class TopicCopy {
     SettingsCopy& x_settings;
     SettingsWait x_settings_wait;
     SourceLinks x_source_links;  // the last that were read
-    std::string x_schemas_problem;
+    Status x_schemas_read;
     bool x_has_changed = false;
 };
 

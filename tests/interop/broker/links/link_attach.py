@@ -453,9 +453,40 @@ def schemas(rig):
     third.target.write(third.target.create("_schemas"), "ours")
     third.create("t", "--reverse", "--set-aside-tail")
     third.await_status("an id may mean another schema")
-    rig.checks.check("other schemas stay, and are a warning", "WARNING (schemas)" in third.run("check"), third.printed)
+    rig.checks.check("other schemas stay, and block", "BLOCKING (schemas)" in third.run("check", status=1), third.printed)
     third.target.delete("_schemas")
     third.await_copy(SCHEMAS)
+
+
+def promotion_without_schemas(rig):
+    for pattern in ".*", "t":
+        link = copying(rig)
+        update(link, pattern)
+        link.target.write(link.target.create("_schemas"), "ours")
+        link.source.write(link.source.create("_schemas"), "theirs")
+        link.await_status("_schemas exists here")
+        for words in ("promote", "--topics", "t"), ("promote",), ("check",), ("status", "--wait"):
+            rig.checks.check(f"{pattern}: {words} fails with a way on", "detach old --topics _schemas`" in link.run(*words, status=1))
+        link.run("detach", "--topics", "_schemas")
+        link.run("promote", "--topics", "t")
+        rig.checks.equal("the schemas here are untouched", link.target.values(SCHEMAS), ["ours"])
+
+
+def promotion_before_schemas(rig):
+    link = copying(rig)
+    for name in "u", "v", "_schemas":
+        await_round(link, name)
+    registry = link.source.producer("registry")
+    registry.send(SCHEMAS, ["new"])
+    waited = link.run("promote", "--topics", "t", "--timeout", "3", status=1)
+    rig.checks.check("a promotion of one topic waits for the schemas", "a transaction in _schemas-0" in waited, waited)
+    registry.end(True)
+    link.run("promote", "--topics", "t")
+    link.source.delete("_schemas")
+    link.await_stop(SCHEMAS)
+    rig.checks.check("and is refused while they are stopped", "_schemas-0 is stopped" in link.run("promote", "--topics", "u", status=1))
+    link.run("detach", "--topics", "_schemas")
+    link.run("promote", "--topics", "u")
 
 
 def schemas_after_a_trial(rig):
@@ -511,9 +542,12 @@ def missing_rights(rig):
              permission_type=ALLOW) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
     login = client_file(rig.folder, "source", "PLAIN", "security.protocol=SASL_PLAINTEXT", username="link", password="secret")
     link.create("t", "--groups", "billing", "--source-config", login, through=f"127.0.0.1:{port}")
+    link.await_status("needs Read on _schemas")
+    rig.checks.check("a promotion needs the schemas", "needs Read on _schemas" in link.run("promote", status=1))
+    link.run("detach", "--topics", "_schemas")
     link.run("status", "--wait")
     found = link.run("promote")
-    for line in "lacks Describe on it: billing", "needs Read on _schemas", "users of the source cannot be listed":
+    for line in "lacks Describe on it: billing", "users of the source cannot be listed":
         rig.checks.check(f"the promotion completes, and warns: {line}", line in found, found)
 
 
@@ -570,7 +604,8 @@ def second_attempt(rig):
 PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site, restored_copy, lost_records, promoted_topic,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
-         disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start]
+         disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
+         promotion_without_schemas, promotion_before_schemas]
 
 
 def main(binaries, kind, *chosen):
