@@ -109,11 +109,11 @@ bool LinkRunner::is_missed(const MirrorTopic& topic) {
 }
 
 // The mirror record goes when a topic is deleted, so the link keeps the names of those that have left.
-// The schemas that came unasked are listed and struck off only by orders.
+// The schemas are listed and struck off only by orders.
 void LinkRunner::note_detached() {
     const auto note = [this](LinkRecord record) {
         for (const MirrorTopic& topic : x_link.topics()) {
-            if (x_link.settings.implies_topic(topic.name)) {
+            if (x_link.settings.takes_schemas(topic.name)) {
                 continue;
             }
             if (topic.record->phase < Phase::stopping) {

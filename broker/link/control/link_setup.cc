@@ -83,6 +83,7 @@ struct LinkSetup::Trial {
     std::vector<std::string> failures = {};                   // of comparisons
     std::string note = {};
     bool takes_all = sets_aside();  // also the topics that were in the way before an update
+    bool adds_schemas = false;      // to the topics that an attachment names
 
     bool is(kafka::LinkAction action) const { return request.action == std::to_underlying(action); }
     bool sets_aside() const {
@@ -253,25 +254,23 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
     trial.recalled = topic_names(link);
     if (trial.is(kafka::LinkAction::attach)) {
         trial.recalled = TRY(names_matching(trial.recalled, trial.request.topics, link.name));
-        if (std::ranges::none_of(trial.recalled, [&](const std::string& name) {
-                return link.settings.takes_topic(name) && link.metadata->topics.contains(name);
-            })) {
+        const auto is_offered = [&](const std::string& name) {
+            return link.settings.takes_topic(name) && link.metadata->topics.contains(name);
+        };
+        if (std::ranges::none_of(trial.recalled, is_offered)) {
             return refuse_link(
                 "the source does not show these topics, or the link leaves them out; "
                 "millrace link update changes its patterns");
         }
-        // The schemas that came unasked return when the link opens again, or with the last topic
-        // that was cut over. While another one is live here, its writers need them.
+        // The schemas return with the last topic that was cut over. While another one is live
+        // here, its writers need them.
         const std::string name(kafka::kSchemasTopic);
         const bool has_live_topics = std::ranges::any_of(link.topics(), [&](const auto& topic) {
             return topic.record->phase >= mirror::Phase::stopping && topic.name != name &&
-                   !trial.recalled.contains(topic.name);
+                   !(trial.recalled.contains(topic.name) && is_offered(topic.name));
         });
-        if ((link.have_schemas_left() && (link.record.is_closed() || !has_live_topics)) ||
-            (link.record.is_closed() && link.settings.implies_topic(name) &&
-             !link.record.detached.contains(name) && services.metadata.topic(name) == nullptr)) {
-            trial.recalled.insert(name);
-        }
+        trial.adds_schemas =
+            link.have_schemas_left() && !has_live_topics && trial.recalled.insert(name).second;
     } else if (link.record.is_closed()) {
         trial.note = "The link has ended; millrace link attach --topics makes it copy again.";
         return {};
@@ -313,6 +312,15 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
 
 Status LinkSetup::judge_topics(Trial& trial) const {
     TopicChoice& choice = trial.choice;
+    const auto has_failed = [](const Attachment& topic) { return !topic.failure.empty(); };
+    // A topic that cannot be attached stays live, and so keeps its schemas.
+    if (trial.adds_schemas &&
+        (!trial.failures.empty() || std::ranges::any_of(choice.existing, has_failed))) {
+        choice.refusals.erase(std::string(kafka::kSchemasTopic));
+        std::erase_if(choice.existing, [&](const Attachment& topic) {
+            return topic.name == kafka::kSchemasTopic && !has_failed(topic);
+        });
+    }
     std::vector<std::string> heads;
     for (const Attachment& topic : choice.existing) {
         for (const auto& [index, found] : topic.partitions) {
@@ -323,7 +331,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
         if (trial.may_attach(topic.name) || topic.is_empty()) {
             choice.refusals.erase(topic.name);
         }
-        if (!topic.failure.empty()) {
+        if (has_failed(topic)) {
             trial.failures.push_back(topic.failure);
         }
     }
@@ -334,7 +342,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
                  ? ""
                  : "; --exclude-topics leaves a topic out, and --reverse makes an existing one a mirror"));
     }
-    std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
+    std::erase_if(choice.existing, has_failed);
     const std::string tails = describe_tails(choice.existing);
     std::string losses = tails.empty() ? "" : fmt::format("set aside {}; ", tails);
     if (!heads.empty()) {
@@ -447,7 +455,7 @@ Job<> LinkSetup::store(const Trial& trial) const {
             // Any other topic may have been deleted here since the link has ended.
             std::set<std::string> others = topic_names(trial.link);
             std::erase_if(others,
-                          [&](auto& name) { return trial.link.settings.implies_topic(name); });
+                          [&](auto& name) { return trial.link.settings.takes_schemas(name); });
             record.detached.merge(others);
             record.phase = LinkPhase::open;
         }

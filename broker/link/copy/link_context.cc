@@ -30,7 +30,7 @@ bool LinkContext::has_fetching_topics() const {
 bool LinkContext::have_schemas_left() const {
     return std::ranges::any_of(topics(), [this](const MirrorTopic& topic) {
         return topic.record->phase >= mirror::Phase::stopping &&
-               settings.implies_topic(topic.name) && !record.detached.contains(topic.name);
+               settings.takes_schemas(topic.name) && !record.detached.contains(topic.name);
     });
 }
 

@@ -61,7 +61,7 @@ struct LinkContext {
 
     std::vector<MirrorTopic> topics() const { return topics_of(controls, name); }
     bool has_fetching_topics() const;
-    // Whether the schemas that came unasked were cut over, without an order to detach them.
+    // Whether the schemas were cut over, without an order to detach them.
     bool have_schemas_left() const;
     bool copies_grants() const {
         return (settings.copies_acls || settings.copies_quotas) && !record.is_paused &&

@@ -143,9 +143,12 @@ bool LinkSettings::takes_topic(std::string_view name) const {
     return name == kafka::kSchemasTopic ? copies_schemas : topics.matches(name).value_or(false);
 }
 
+bool LinkSettings::takes_schemas(std::string_view name) const {
+    return name == kafka::kSchemasTopic && takes_topic(name);
+}
+
 bool LinkSettings::implies_topic(std::string_view name) const {
-    return name == kafka::kSchemasTopic && takes_topic(name) &&
-           !topics.matches(name).value_or(false);
+    return takes_schemas(name) && !topics.matches(name).value_or(false);
 }
 
 bool LinkSettings::takes_group(std::string_view id) const {

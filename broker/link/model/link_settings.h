@@ -35,6 +35,8 @@ struct LinkSettings {
     bool takes_topic(std::string_view name) const;
     // Whether it takes this topic although the pattern does not match it.
     bool implies_topic(std::string_view name) const;
+    // Whether this is the topic of the schemas and it is taken, by the pattern or by default.
+    bool takes_schemas(std::string_view name) const;
     bool takes_group(std::string_view id) const;
 };
 

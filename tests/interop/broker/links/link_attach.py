@@ -489,6 +489,27 @@ def promotion_before_schemas(rig):
     link.run("promote", "--topics", "u")
 
 
+def schemas_of_live_topics(rig):
+    source = rig.new_site().start()
+    for name in "t", "u", "_schemas":
+        source.write(source.create(name), "theirs")
+    for pattern in "t|u", ".*":
+        link = rig.new_link(source=source)
+        link.create(pattern)
+        link.run("status", "--wait")
+        link.run("failover")
+        link.target.write(SCHEMAS, "used by u")
+        link.run("attach", "--topics", "t", "--set-aside-tail")
+        rig.checks.equal(f"{pattern}: a live topic keeps its schemas", link.target.values(SCHEMAS), ["theirs", "used by u"])
+        link.target.write(SCHEMAS, "also used by u")
+        link.await_status("new schemas are not copied")
+        rig.checks.check("the mirror is not promoted without the source's", "_schemas" in link.run("promote", "--topics", "t", status=1))
+        rig.checks.check("they return with the last topic", "_schemas-0 (2 from offset 1)" in link.run("attach", "--topics", "u", status=1))
+        link.run("attach", "--topics", "u", "--set-aside-tail")
+        link.await_copy(SCHEMAS)
+        link.run("promote")
+
+
 def schemas_after_a_trial(rig):
     link = copying(rig)
     update(link, "t")
@@ -605,7 +626,7 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
-         promotion_without_schemas, promotion_before_schemas]
+         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics]
 
 
 def main(binaries, kind, *chosen):
