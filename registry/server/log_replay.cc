@@ -9,8 +9,12 @@
 
 namespace millrace::registry {
 
-void LogReplay::restart(std::int64_t start_offset) {
-    x_state = State(x_state.marks().for_reload());
+void LogReplay::restart(std::int64_t start_offset, const kafka::Uuid& topic_id) {
+    std::uint32_t site = 0;
+    for (const std::byte part : topic_id.bytes) {
+        site = (site << 8U) | std::to_integer<std::uint32_t>(part);  // the last four are random
+    }
+    x_state = State(x_state.marks().for_reload(site));
     x_position = start_offset;
     x_last_epoch = -1;
 }

@@ -6,6 +6,7 @@
 #include "lib/base/time.h"
 #include "lib/kafka/produce_fetch.h"
 #include "lib/kafka/record_batch.h"
+#include "lib/kafka/uuid.h"
 #include "registry/state/state.h"
 
 namespace millrace::registry {
@@ -13,7 +14,7 @@ namespace millrace::registry {
 class LogReplay {
  public:
     // Forgets all but the ids that were used.
-    void restart(std::int64_t start_offset);
+    void restart(std::int64_t start_offset, const kafka::Uuid& topic_id);
     // A record that cannot be applied is logged and skipped. Errors: those of a damaged batch,
     // before which the position stays.
     Status take(const kafka::FetchResponseTopicPartition& fetched, Instant now);

@@ -120,7 +120,7 @@ jobs::Job<> TopicReader::take_over(Leadership found) {
                         "The log of {} may have been cut or replaced, so it is read again",
                         x_options.topic);
         }
-        x_replay.restart(start);
+        x_replay.restart(start, found.topic_id);
         // Compaction does not move the start of a log, so records with unknown ids are deleted.
         if (start > 0) {
             remember_id("*", static_cast<std::int32_t>(kEpochJump * kIdsPerEpoch));

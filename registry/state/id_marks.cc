@@ -53,16 +53,20 @@ void IdMarks::take_epoch(std::int32_t epoch) {
     if (epoch < 0) {
         return;
     }
-    if (std::int64_t jump = std::int64_t{epoch} - x_epoch; jump >= kEpochJump) {
+    if (const std::int64_t jump = std::int64_t{epoch} - x_epoch; jump >= kEpochJump) {
+        std::int64_t skipped = jump * kIdsPerEpoch;
         // A cut-over leads to the next million. Counted in full, 22 of them would use up all ids.
+        // Each mirror of a log skips another number, so that they do not go on with the same ids.
         constexpr std::int64_t kCutOverStep = 1'000'000;
         if (const auto cut_overs = (epoch / kCutOverStep) - (x_epoch / kCutOverStep)) {
-            jump = std::min(jump, (cut_overs * 5 * kEpochJump) + (epoch % kCutOverStep));
+            const std::int64_t epochs = (cut_overs * 5 * kEpochJump) + (epoch % kCutOverStep);
+            skipped =
+                std::min(skipped, (epochs * kIdsPerEpoch) - (x_site % (kEpochJump * kIdsPerEpoch)));
         }
         const std::int32_t floor = mark_of("*").highest;
         for (auto& [context, mark] : x_marks) {
-            mark.highest = static_cast<std::int32_t>(std::min<std::int64_t>(
-                std::max(mark.highest, floor) + (jump * kIdsPerEpoch), INT32_MAX));
+            mark.highest = static_cast<std::int32_t>(
+                std::min<std::int64_t>(std::max(mark.highest, floor) + skipped, INT32_MAX));
         }
     }
     x_epoch = epoch;
@@ -80,8 +84,9 @@ HighestIds IdMarks::highest() const {
     return ids;
 }
 
-IdMarks IdMarks::for_reload() const {
+IdMarks IdMarks::for_reload(std::uint32_t site) const {
     IdMarks marks;
+    marks.x_site = site;
     for (const auto& [context, id] : highest()) {
         marks.remember(context, id);
     }

@@ -35,7 +35,8 @@ class IdMarks {
     // The leader epoch of the next batch of records. A jump shows that records may be lost.
     void take_epoch(std::int32_t epoch);
     // Returns the marks for reading the log anew. They remember all ids that these have seen.
-    IdMarks for_reload() const;
+    // `site` is a random number that differs between the mirrors of a log, and survives a restore.
+    IdMarks for_reload(std::uint32_t site) const;
 
     HighestIds highest() const;
     // Nothing if the context has used all ids.
@@ -57,6 +58,7 @@ class IdMarks {
     std::map<std::string, std::string> x_fingerprints;  // by the subject of their record
     std::set<std::string> x_unstored_fingerprints;
     std::int32_t x_epoch = 0;
+    std::uint32_t x_site = 0;
 };
 
 }  // namespace millrace::registry

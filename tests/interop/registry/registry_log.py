@@ -206,6 +206,19 @@ def mirror(rig):
     rig.checks.check("and the ids last for 400 failovers", number < 2**31 // 400, number)
 
 
+def two_mirrors(rig):
+    source, *targets = (rig.new_site(Directory(rig.folder / name).properties()).start() for name in ("first", "second", "third"))
+    replica(rig, source).register("kept", '"int"')
+    numbers = []
+    for target, text in zip(targets, ('"long"', '"float"'), strict=True):
+        link = Link(rig.binaries, "old", source, target)
+        link.create("_schemas")
+        link.await_copy(PLACE)
+        link.run("failover")
+        numbers.append(replica(rig, target).register("new", text))
+    rig.checks.check("two mirrors of one source go on with different ids", numbers[0] != numbers[1], numbers)
+
+
 def many_contexts(rig):
     site, _ = rig.on_directory()
     site.create("_schemas", settings={"cleanup.policy": "compact"})
@@ -249,5 +262,5 @@ def many_schemas(rig):
 
 
 if __name__ == "__main__":
-    PARTS = [take_over, on_apache_kafka, two_writers, restore, restore_of_the_topic, mirror, many_contexts, many_schemas]
+    PARTS = [take_over, on_apache_kafka, two_writers, restore, restore_of_the_topic, mirror, two_mirrors, many_contexts, many_schemas]
     sys.exit(run_parts("registry_log", PARTS, sys.argv[1], sys.argv[2:]))

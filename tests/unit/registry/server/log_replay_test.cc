@@ -67,8 +67,26 @@ TEST_CASE("A jump of the leader epoch skips ids in every context, and only once"
         for (const Record& mark : replay.state().marks().unstored()) {
             log.add(mark, epoch);
         }
-        replay.restart(0);
+        replay.restart(0, {});
     }
+}
+
+TEST_CASE("A cut-over skips a number of ids that depends on the topic, and a restore does not") {
+    const auto [from, to, skipped] =
+        GENERATE(table<int, int, int>({{0, 1'000'000, 4'032'705},
+                                       {0, 1'010'000, 5'032'705},
+                                       {0, 2'000'000, 9'032'705},
+                                       {0, 10'000, 1'000'000},
+                                       {990'000, 1'000'000, 100'000'000}}));
+    kafka::Uuid topic_id;
+    topic_id.bytes.fill(std::byte{0xff});
+    Log log;
+    log.add(kOther, from);
+    log.add(kOther, to);
+    LogReplay replay;
+    replay.restart(0, topic_id);
+    log.read_into(replay);
+    REQUIRE(replay.state().marks().next(".") == skipped + 1);
 }
 
 TEST_CASE("A replica whose log was cut remembers the ids that it has seen") {
@@ -76,7 +94,7 @@ TEST_CASE("A replica whose log was cut remembers the ids that it has seen") {
     log.add(schema_with(7), 0);
     LogReplay replay;
     log.read_into(replay);
-    replay.restart(0);
+    replay.restart(0, {});
     REQUIRE(replay.state().subjects().empty());
     REQUIRE(replay.state().marks().unstored() == std::vector{mark_record(".", 7)});
     REQUIRE(replay.state().marks().next(".") == 8);
