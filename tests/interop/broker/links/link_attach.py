@@ -510,6 +510,21 @@ def schemas_of_live_topics(rig):
         link.run("promote")
 
 
+def schemas_of_unattached_topics(rig):
+    """One partition of t takes writes, and the other has no leader, so t cannot be attached."""
+    link = rig.new_link(source=rig.new_site().start(), target=rig.new_site(count=2, settings=["min.insync.replicas=1"]).start())
+    link.source.create("t", 2)
+    link.source.write(link.source.create("_schemas"), "theirs")
+    link.create("t", "--replication-factor", "1")
+    link.run("status", "--wait")
+    link.target.brokers[1 - link.target.topics()["_schemas"]["partitions"][0]["leader_id"]].stop()
+    link.run("failover", "--topics", "t", "--timeout", "3", status=1)
+    link.target.write(SCHEMAS, "used by t")
+    rig.checks.check("attach leaves t out", "cannot compare t" in link.run("attach", "--topics", "t", "--set-aside-tail", status=1))
+    link.target.write(SCHEMAS, "also used by t")
+    rig.checks.equal("and so its schemas", link.target.values(SCHEMAS), ["theirs", "used by t", "also used by t"])
+
+
 def schemas_after_a_trial(rig):
     link = copying(rig)
     update(link, "t")
@@ -626,7 +641,7 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
-         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics]
+         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics]
 
 
 def main(binaries, kind, *chosen):
