@@ -105,7 +105,19 @@ struct LinkSetup::Trial {
         return recalled.contains(topic) || (!was_asked && !is(kafka::LinkAction::attach));
     }
     bool recalls(const std::string& topic) const;
+    void spare_schemas();
 };
+
+// A topic that cannot be attached stays live, and so keeps its schemas.
+void LinkSetup::Trial::spare_schemas() {
+    const auto has_failed = [](const Attachment& topic) { return !topic.failure.empty(); };
+    if (adds_schemas && (!failures.empty() || std::ranges::any_of(choice.existing, has_failed))) {
+        choice.refusals.erase(std::string(kafka::kSchemasTopic));
+        std::erase_if(choice.existing, [&](const Attachment& topic) {
+            return topic.name == kafka::kSchemasTopic && !has_failed(topic);
+        });
+    }
+}
 
 // Whether the request looks again at a topic that is, or once was, the link's.
 bool LinkSetup::Trial::recalls(const std::string& topic) const {
@@ -242,6 +254,7 @@ Job<> LinkSetup::ask_source(Trial& trial) const {
         CO_TRY(choose(trial, links));
         CO_TRY(co_await compare_topics(link, trial.choice.existing));
     }
+    trial.spare_schemas();
     CO_TRY(judge_topics(trial));
     CO_TRY(judge_source(trial, links));
     CO_TRY(co_await jobs::next_turn(x_controls.runtime.loop));  // a broker's client may be calling
@@ -312,15 +325,6 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
 
 Status LinkSetup::judge_topics(Trial& trial) const {
     TopicChoice& choice = trial.choice;
-    const auto has_failed = [](const Attachment& topic) { return !topic.failure.empty(); };
-    // A topic that cannot be attached stays live, and so keeps its schemas.
-    if (trial.adds_schemas &&
-        (!trial.failures.empty() || std::ranges::any_of(choice.existing, has_failed))) {
-        choice.refusals.erase(std::string(kafka::kSchemasTopic));
-        std::erase_if(choice.existing, [&](const Attachment& topic) {
-            return topic.name == kafka::kSchemasTopic && !has_failed(topic);
-        });
-    }
     std::vector<std::string> heads;
     for (const Attachment& topic : choice.existing) {
         for (const auto& [index, found] : topic.partitions) {
@@ -331,7 +335,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
         if (trial.may_attach(topic.name) || topic.is_empty()) {
             choice.refusals.erase(topic.name);
         }
-        if (has_failed(topic)) {
+        if (!topic.failure.empty()) {
             trial.failures.push_back(topic.failure);
         }
     }
@@ -342,7 +346,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
                  ? ""
                  : "; --exclude-topics leaves a topic out, and --reverse makes an existing one a mirror"));
     }
-    std::erase_if(choice.existing, has_failed);
+    std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
     const std::string tails = describe_tails(choice.existing);
     std::string losses = tails.empty() ? "" : fmt::format("set aside {}; ", tails);
     if (!heads.empty()) {
