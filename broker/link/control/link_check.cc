@@ -241,7 +241,7 @@ Findings findings_in(const LinkStatus& status, const LinkContext& link) {
     add_list(findings, "source", "the source has records beyond the cut-over of", late);
     for (const LinkStatus::Problem& problem : status.problems) {
         if (problem.kind == "schemas" || problem.kind == "settings") {
-            findings.push_back({problem.kind, problem.kind == "schemas", problem.message});
+            findings.push_back({problem.kind, false, problem.message});
         }
     }
     return findings;

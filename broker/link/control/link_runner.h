@@ -23,7 +23,7 @@ class LinkRunner {
     // Lists what only the source can tell. It ends in time even if the runner is destroyed.
     Future<Findings> check();
     std::string refused_topics(bool is_whole) const {
-        return x_work == nullptr ? "" : x_work->topics().obstacle(is_whole);
+        return x_work == nullptr ? "" : x_work->topics().refused(is_whole);
     }
     const LinkContext& context() const { return x_link; }
 

@@ -94,7 +94,7 @@ Result<Ends> Drain::copied_ends(const std::vector<MirrorTopic>& topics, bool is_
     Ends copied;
     std::string missing = x_topics.missing(is_whole);
     if (missing.empty()) {
-        missing = x_topics.obstacle(is_whole);
+        missing = x_topics.refused(is_whole);
     }
     std::vector<MirrorTopic> taken;
     for (const MirrorTopic& topic : x_link.topics()) {

@@ -157,7 +157,9 @@ std::vector<kafka::DescribeLinksResponse::Link::Problem> SourceWork::problems() 
         }
     };
     add("topics", x_topics.refused());
-    add("schemas", x_topics.schemas_problem());
+    if (x_link.settings.implies_topic(kafka::kSchemasTopic)) {
+        add("schemas", x_topics.schemas_problem());
+    }
     if (x_link.has_fetching_topics()) {
         add("groups", summary_of(x_offsets.last().conflicts));
         add("differences", summary_of(x_offsets.last().differences));

@@ -86,11 +86,15 @@ std::string TopicCopy::missing(bool is_whole) const {
     return {};
 }
 
-std::string TopicCopy::refused() const {
+std::string TopicCopy::refused(bool is_whole) const {
     const TopicChoice choice = choose(x_source_links);
     std::vector<std::string> refusals;
+    if (std::string schemas = schemas_problem();
+        !schemas.empty() && !x_link.settings.implies_topic(kafka::kSchemasTopic)) {
+        refusals.push_back(std::move(schemas));
+    }
     for (const auto& [name, why] : choice.refusals) {
-        if (name != kafka::kSchemasTopic) {
+        if (is_whole && name != kafka::kSchemasTopic) {
             refusals.push_back(with_ways_on(x_link.name, name, why));
         }
     }
@@ -117,11 +121,6 @@ std::string TopicCopy::schemas_problem() const {
     return "the source's schemas are not copied, so an id may mean another schema here: " +
            (x_schemas_read ? with_ways_on(x_link.name, name, *refusal)
                            : x_schemas_read.error().message);
-}
-
-std::string TopicCopy::obstacle(bool is_whole) const {
-    const std::string schemas = schemas_problem();
-    return !schemas.empty() ? "a remedy: " + schemas : is_whole ? refused() : "";
 }
 
 Job<> TopicCopy::run() {

@@ -22,12 +22,10 @@ class TopicCopy {
     // What the source was last seen with, and is not here yet. It is empty if nothing is missing.
     // Unless is_whole is set, only the schemas count, which every topic may need.
     std::string missing(bool is_whole = true) const;
-    // The same for the other topics that match and cannot be copied.
-    std::string refused() const;
+    // The same for topics that match and cannot be copied.
+    std::string refused(bool is_whole = true) const;
     // Why the source's schemas are not copied, although no order has left them out.
     std::string schemas_problem() const;
-    // Which of these two a promotion would wait for.
-    std::string obstacle(bool is_whole) const;
     // Whether the last round has made a change, which the next one should check.
     bool has_changed() const { return x_has_changed; }
 

@@ -36,9 +36,8 @@ WaitVerdict no_lag_of(const LinkView& link) {
     const bool has_all = std::ranges::all_of(link.topics, [](const LinkView::Topic& topic) {
         return is_cut_over(kafka::link_state_of(topic.state)) || topic.lag_records == 0;
     });
-    const auto* const hindrance = find_by(link.problems, true, [has_all](const auto& one) {
-        return has_all ? one.kind == "topics" || one.kind == "schemas" : one.kind == "brokers";
-    });
+    const auto* const hindrance =
+        find_by(link.problems, has_all ? "topics" : "brokers", &LinkView::Problem::kind);
     // The lag of the link is unknown while a topic or a partition of the source is on its way here.
     if (has_all && link.lag_records == 0) {
         return hindrance == nullptr

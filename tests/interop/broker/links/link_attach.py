@@ -453,23 +453,22 @@ def schemas(rig):
     third.target.write(third.target.create("_schemas"), "ours")
     third.create("t", "--reverse", "--set-aside-tail")
     third.await_status("an id may mean another schema")
-    rig.checks.check("other schemas stay, and block", "BLOCKING (schemas)" in third.run("check", status=1), third.printed)
+    rig.checks.check("other schemas stay, and are a warning", "WARNING (schemas)" in third.run("check"), third.printed)
     third.target.delete("_schemas")
     third.await_copy(SCHEMAS)
 
 
 def promotion_without_schemas(rig):
-    for pattern in ".*", "t":
-        link = copying(rig)
-        update(link, pattern)
-        link.target.write(link.target.create("_schemas"), "ours")
-        link.source.write(link.source.create("_schemas"), "theirs")
-        link.await_status("_schemas exists here")
-        for words in ("promote", "--topics", "t"), ("promote",), ("check",), ("status", "--wait"):
-            rig.checks.check(f"{pattern}: {words} fails with a way on", "detach old --topics _schemas`" in link.run(*words, status=1))
-        link.run("detach", "--topics", "_schemas")
-        link.run("promote", "--topics", "t")
-        rig.checks.equal("the schemas here are untouched", link.target.values(SCHEMAS), ["ours"])
+    link = copying(rig)
+    update(link, ".*")
+    link.target.write(link.target.create("_schemas"), "ours")
+    link.source.write(link.source.create("_schemas"), "theirs")
+    link.await_status("_schemas exists here")
+    for words in ("promote", "--topics", "t"), ("promote",), ("check",), ("status", "--wait"):
+        rig.checks.check(f"{words} fails with a way on", "detach old --topics _schemas`" in link.run(*words, status=1))
+    link.run("detach", "--topics", "_schemas")
+    link.run("promote", "--topics", "t")
+    rig.checks.equal("the schemas here are untouched", link.target.values(SCHEMAS), ["ours"])
 
 
 def promotion_before_schemas(rig):
@@ -503,7 +502,8 @@ def schemas_of_live_topics(rig):
         rig.checks.equal(f"{pattern}: a live topic keeps its schemas", link.target.values(SCHEMAS), ["theirs", "used by u"])
         link.target.write(SCHEMAS, "also used by u")
         link.await_status("new schemas are not copied")
-        rig.checks.check("the mirror is not promoted without the source's", "_schemas" in link.run("promote", "--topics", "t", status=1))
+        if pattern == ".*":
+            rig.checks.check("the mirror is not promoted without them", "_schemas" in link.run("promote", "--topics", "t", status=1))
         rig.checks.check("they return with the last topic", "_schemas-0 (2 from offset 1)" in link.run("attach", "--topics", "u", status=1))
         link.run("attach", "--topics", "u", "--set-aside-tail")
         link.await_copy(SCHEMAS)
@@ -578,12 +578,9 @@ def missing_rights(rig):
              permission_type=ALLOW) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
     login = client_file(rig.folder, "source", "PLAIN", "security.protocol=SASL_PLAINTEXT", username="link", password="secret")
     link.create("t", "--groups", "billing", "--source-config", login, through=f"127.0.0.1:{port}")
-    link.await_status("needs Read on _schemas")
-    rig.checks.check("a promotion needs the schemas", "needs Read on _schemas" in link.run("promote", status=1))
-    link.run("detach", "--topics", "_schemas")
     link.run("status", "--wait")
     found = link.run("promote")
-    for line in "lacks Describe on it: billing", "users of the source cannot be listed":
+    for line in "lacks Describe on it: billing", "needs Read on _schemas", "users of the source cannot be listed":
         rig.checks.check(f"the promotion completes, and warns: {line}", line in found, found)
 
 
