@@ -123,11 +123,11 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
     }
 
     // Two brokers' clocks decide only within the epoch that the coordinator had at the cut-over.
-    // A queue has no commits, so the link must have set it, or a leader of the mirror loaded it.
+    // A queue has no commits. It is later only if a leader has loaded it since the cut-over.
     bool is_later(const Work& work, const group::FetchedOffset& own, const Limit& limit) const {
         if (!work.commits.contains(own.at)) {
             return own.linked <= limit.offset &&
-                   (own.leader_epoch <= 0 || x_services.links == nullptr ||
+                   (x_services.links == nullptr ||
                     own.leader_epoch >= x_services.links->epoch_floor(limit.topic));
         }
         const kafka::TopicPartition home = x_services.groups.partition_of(work.group_id);

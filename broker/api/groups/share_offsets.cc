@@ -3,6 +3,7 @@
 
 #include "broker/api/call/access.h"
 #include "broker/api/call/handlers.h"
+#include "broker/api/call/links.h"
 #include "broker/drivers/share_service.h"
 
 namespace millrace::broker::api {
@@ -357,6 +358,12 @@ void handle_alter_share_group_offsets(Services& services,
             } else if (!named.emplace(answers.topic_id, asked.partition_index).second) {
                 set_share_error(answer, ErrorCode::invalid_request,
                                 "The request names this partition more than once.");
+            } else if (services.links != nullptr &&
+                       asked.start_offset >
+                           services.links->owed_limit(topic.topic_name, asked.partition_index)) {
+                set_share_error(
+                    answer, ErrorCode::policy_violation,
+                    "A cluster link has yet to lower the queues of this topic, which would undo a reset beyond its cut-over; see millrace link status.");
             } else {
                 wanted.push_back({answers.topic_id, asked.partition_index, asked.start_offset});
             }

@@ -111,6 +111,12 @@ class BrokerLinks final : public LinkService {
         return record == nullptr || stored_record(topic) == nullptr ? 0 : record->epoch_floor;
     }
 
+    std::int64_t owed_limit(const std::string& topic, std::int32_t partition) const override {
+        const auto record = value_or(x_mirrors.records(), topic, {});
+        const bool owes = record != nullptr && record->owes_limits;
+        return owes ? value_or(record->cut_overs, partition, {INT64_MAX}).offset : INT64_MAX;
+    }
+
     // A load would store the new leader epoch, so older state is first read in its own epoch.
     void submit(share_state::Request request, api::ShareStateClient::Done done) override {
         using enum share_state::Operation;
@@ -126,7 +132,7 @@ class BrokerLinks final : public LinkService {
             waits ? done({ErrorCode::coordinator_not_available}) : client.submit(request, done);
         };
         client.submit({summarize, request.key}, [=, &client, floor = own->epoch](const auto& got) {
-            const bool is_old = got.state.leader_epoch > 0 && got.state.leader_epoch < floor;
+            const bool is_old = got.state.start_offset >= 0 && got.state.leader_epoch < floor;
             is_old ? client.submit({read, request.key, got.state}, load) : load({got.error});
         });
     }
@@ -176,7 +182,8 @@ class BrokerLinks final : public LinkService {
         const kafka::PartitionId index(key.partition);
         const auto* led = record == nullptr ? nullptr : x_services.replicas.find({*topic, index});
         if (led == nullptr || record->link == mirror::kDeletedLink ||
-            (record->phase == mirror::Phase::promoted && !record->owes_limits)) {
+            (!record->owes_limits && (record->phase == mirror::Phase::promoted ||
+                                      record->released.contains(key.partition)))) {
             return std::nullopt;
         }
         const auto floor = record->epoch_floor + (record->fetches() ? mirror::kEpochLead : 0);

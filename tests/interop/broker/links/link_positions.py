@@ -23,6 +23,7 @@ from harness.zk_servers import SKIPPED
 checks = Checks("link_positions")
 PLACE, GROUP_RESOURCE, LOCK = "t-0", 32, "share.record.lock.duration.ms"
 RESET, ISOLATION, CLUSTER_AUTHORIZATION_FAILED = "share.auto.offset.reset", "share.isolation.level", 31
+POLICY_VIOLATION = 44
 
 
 class Sites:
@@ -74,9 +75,9 @@ def group_setting(site, name):
     return found["results"][0]["configs"][0]["value"]
 
 
-def set_start(site, offset):
-    site.router.call(("group", "q"), "AlterShareGroupOffsets", 0, group_id="q",
-                     topics=[dict(topic_name="t", partitions=[dict(partition_index=0, start_offset=offset)])])
+def set_start(site, offset, expect=()):
+    return site.router.call(("group", "q"), "AlterShareGroupOffsets", 0, group_id="q", expect=expect,
+                            topics=[dict(topic_name="t", partitions=[dict(partition_index=0, start_offset=offset)])])
 
 
 def start_of(site):
@@ -217,9 +218,9 @@ def cut_lowers_all(sites):
     checks.equal("a reset at the other site comes back", east.committed("reset"), {PLACE: 3})
 
 
-def fail_over_shortened(sites, unfinished=None, state_on=2, groups_on=2):
+def fail_over_shortened(sites, unfinished=None, state_on=2, groups_on=2, is_reset=False):
     """Broker 1 has only ten of twenty records, and leads at the failover. Broker 0 is down then. With `unfinished`, the queue is
-    consumed at the mirror."""
+    consumed at the mirror, and with `is_reset` it is moved there by hand."""
     east, west, link = sites.begin(west=sites.site("west", 3, ["min.insync.replicas=1"]))
     for name, brokers, count in ("t", [0, 1], 1), ("__consumer_offsets", [groups_on], 2), ("__share_group_state", [state_on], 1):
         west.router.call(CONTROLLER, "CreateTopics", 5, timeout_ms=30_000, topics=[dict(
@@ -236,6 +237,8 @@ def fail_over_shortened(sites, unfinished=None, state_on=2, groups_on=2):
     link.await_copy(PLACE)
     if unfinished is not None:
         work(link, west, 11, unfinished=unfinished)
+    elif is_reset:
+        set_start(west, 20)
     else:
         set_start(east, 20)
         link.wait(lambda: start_of(west) == [20], "the queue is copied")
@@ -270,15 +273,15 @@ def consumed_with_state_down(sites):
     check_late_lowering(west, link)
 
 
-def check_late_lowering(west, link):
+def check_late_lowering(west, link, first=9):
     link.wait(lambda: "may skip" not in link.run("status"), "the positions are lowered")
-    checks.equal("the lowered queue skips nothing", [work(link, west, 1), work(link, west, 1)], [9, 10])
+    checks.equal("the lowered queue skips nothing", [work(link, west, 1), work(link, west, 1)], [first, first + 1])
     link.run("delete")
 
 
-def fetch_before_the_lowering(sites):
+def fetch_before_the_lowering(sites, is_reset=False):
     """The state can be read, but the group's coordinator is away, and it is another broker."""
-    west, link = fail_over_shortened(sites, unfinished=1, groups_on=0)
+    west, link = fail_over_shortened(sites, unfinished=None if is_reset else 1, groups_on=0, is_reset=is_reset)
     fill(west, 15)
     worker = Worker(west.router, ledger_of(west), "q", "t")
     early = west.router.until("it fetches", lambda: worker.in_session("ShareFetch", PLACE, 0, max_wait_ms=3000, min_bytes=1,
@@ -286,7 +289,22 @@ def fetch_before_the_lowering(sites):
     checks.equal("the queue waits until it is lowered", values_of(early, "first_offset"), [])
     checks.check("the link stays until then", "has yet to lower" in link.run("delete", status=1))
     west.start()
-    check_late_lowering(west, link)
+    check_late_lowering(west, link, 10 if is_reset else 9)
+
+
+def reset_and_never_loaded(sites):
+    fetch_before_the_lowering(sites, is_reset=True)
+
+
+def reset_with_state_down(sites):
+    west, link = fail_over_shortened(sites, state_on=0, is_reset=True)
+    fill(west, 15)
+    refusal = set_start(west, 22, expect={POLICY_VIOLATION})
+    checks.check("a reset that the lowering would undo is refused", "has yet to lower" in str(refusal), refusal)
+    west.start()
+    check_late_lowering(west, link, 10)
+    set_start(west, 22)
+    checks.equal("afterwards it counts", work(link, west, 1), 22)
 
 
 def queue_state_down(sites):
@@ -417,7 +435,8 @@ def main(binaries, *names):
     usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways,
              source_goes_back, broker_down, too_few_replicas, large_copy_back,
              settings_go_back, settings_after_a_failover, groups_that_cannot_follow,
-             shortened_mirror, finished_beyond_the_end, queue_state_down, consumed_with_state_down, fetch_before_the_lowering]
+             shortened_mirror, finished_beyond_the_end, queue_state_down, consumed_with_state_down, fetch_before_the_lowering,
+             reset_and_never_loaded, reset_with_state_down]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
