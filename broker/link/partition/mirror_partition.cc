@@ -364,17 +364,34 @@ std::size_t MirrorPartition::take(const Response& answer, const kafka::ReceivedR
     } else if (x_copy.is_verified(own_log(log))) {
         x_problem.clear();
         x_has_heard = true;
-        x_source_start = answer.log_start_offset;
+        x_heard_start = x_source_start = answer.log_start_offset;
         x_progress.heard(answer.high_watermark, asked_at, partition.high_watermark());
         follow_log_start(partition);
     }
     return append->records.size();
 }
 
-void MirrorPartition::take_range(std::int64_t start, std::int64_t end) {
-    if (replica::Partition* partition = led()) {
-        perform(x_copy.range_known(start, end, own_log(partition->log())), *partition);
+// A source that has replaced the last records and then deleted them answers as one whose leader has
+// changed at the end of the copy. That is too common for a stop.
+void MirrorPartition::take_range(log::EpochStart first, std::int64_t end) {
+    constexpr events::Kind kUnverified{"mirror_end_unverified", "link", LogLevel::warning};
+    replica::Partition* partition = led();
+    if (partition == nullptr) {
+        return;
     }
+    const OwnLog own = own_log(partition->log());
+    const auto [start_epoch, start] = first;
+    if (start == own.end && !own.is_empty() && start != x_heard_start &&
+        start_epoch != last_epoch()) {
+        x_replicas.surroundings().events.emit(
+            {kUnverified,
+             events::of_partition(x_id),
+             "the copy goes on without a comparison",
+             fmt::format("the source may have replaced records before offset {}", own.end),
+             "it has deleted them all, and has changed its leader since they were copied",
+             {"link " + x_record->link}});
+    }
+    perform(x_copy.range_known(start, end, own), *partition);
 }
 
 std::int32_t MirrorPartition::last_epoch() const {

@@ -67,7 +67,7 @@ class MirrorPartition {
     // For an expected answer without an error. Returns the bytes that were appended.
     std::size_t take(const Response& answer, const kafka::ReceivedRecords& received,
                      Moment asked_at);
-    void take_range(std::int64_t start, std::int64_t end);
+    void take_range(log::EpochStart first, std::int64_t end);
     // For a source whose Fetch cannot take the last epoch, and which is asked where that ends.
     std::int32_t last_epoch() const;
     void take_epoch_end(std::int32_t asked, const log::EpochEnd& end);
@@ -109,6 +109,7 @@ class MirrorPartition {
     bool x_has_heard = false;  // the answer that was just taken had the source's true end
     bool x_follows_log_start = false;
     std::int64_t x_source_start = -1;
+    std::int64_t x_heard_start = -1;  // the same, but it outlasts the connection
     bool x_awaits_followers = false;
 
     std::unique_ptr<LogRewind> x_rewind;

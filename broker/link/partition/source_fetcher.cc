@@ -278,19 +278,24 @@ void SourceFetcher::ask_ranges() {
     for (const kafka::TopicPartition& id : x_out_of_range) {
         asked.emplace(id, x_fetched.at(id).source_epoch);
     }
-    using Offsets = std::map<kafka::TopicPartition, std::int64_t>;
-    const auto starts = std::make_shared<Offsets>();
+    const auto starts = std::make_shared<std::map<kafka::TopicPartition, log::EpochStart>>();
     x_is_busy = true;
     using Found = Result<kafka::admin::FoundOffsets>;
     list_source_offsets({}, {.timestamp = kafka::admin::kEarliestTimestamp, .epochs = asked})
-        .send(x_client, [starts](const Found& found) { *starts = offsets_in(found); });
+        .send(x_client, [starts](const Found& found) {
+            for (const auto& [id, one] : found.value_or(kafka::admin::FoundOffsets())) {
+                if (one && one->offset >= 0) {
+                    (*starts)[id] = {one->leader_epoch, one->offset};
+                }
+            }
+        });
     list_source_offsets({}, {.epochs = asked})
         .send(x_client, [this, starts](const Found& response) {
             if (!response) {
                 lose(response.error());
                 return;
             }
-            const Offsets ends = offsets_in(response);
+            const auto ends = offsets_in(response);
             for (const kafka::TopicPartition& id : std::exchange(x_out_of_range, {})) {
                 Entry& entry = *x_fetched.find(id);
                 MirrorPartition& partition = *entry.second.partition;

@@ -314,6 +314,29 @@ def diverged_trial(rig):
     rig.checks.check("a cut-over does not end a divergence", "from offset 0" in link.run("attach", "--topics", "t", status=1), link.printed)
 
 
+def replaced_and_deleted(rig):
+    """While the link is paused, the source deletes exactly up to the end of the copy: first in the same epoch, then after a restore."""
+    link = copying(rig, "--keep-log-start", source=backed_up(rig))
+
+    def delete_unseen(end):
+        link.source.trim(PLACE, end)
+        link.run("resume")
+        link.source.write(PLACE, "next")
+        link.wait(lambda: link.target.offset(PLACE) == end + 1, "the copy goes on")
+        return "may have replaced records before" in link.target.brokers[0].log_text(1 << 30)
+
+    link.run("pause")
+    rig.checks.check("an epoch that goes on proves that nothing was replaced", not delete_unseen(2))
+    lose(rig, link, link.source)
+    earlier = restored(rig)
+    link.source.start().write(PLACE, "lost")
+    link.wait(lambda: link.target.offset(PLACE) == 4, "the record is copied")
+    link.run("pause")
+    link.source = earlier
+    update(link, ".*", "--keep-log-start")
+    rig.checks.check("otherwise the link warns", delete_unseen(earlier.write(PLACE, "other") + 1))
+
+
 def deleted_link(rig):
     link = copying(rig, settings=COMPACTED | {"delete.retention.ms": "1000"})
     link.target.kill()
@@ -638,7 +661,7 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
-         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics]
+         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics, replaced_and_deleted]
 
 
 def main(binaries, kind, *chosen):
