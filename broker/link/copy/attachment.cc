@@ -59,7 +59,6 @@ struct ComparedLeader {
     Job<BatchHeaders> fetch(std::int64_t offset, std::int32_t wait_ms) {
         const auto bytes =
             static_cast<std::int32_t>(std::clamp<std::int64_t>(bytes_left, 1, kLargeReadBytes));
-        bytes_left -= bytes;
         kafka::FetchRequest request{.max_wait_ms = wait_ms, .min_bytes = 1, .max_bytes = bytes};
         request.replica_id = is_source ? -1 : replica::kAnyReplicaReader;
         admin::partitions_for(request.topics, id)
@@ -81,6 +80,9 @@ struct ComparedLeader {
         if (last_read.empty() || offset < last_read.front().base_offset ||
             offset > last_read.back().last_offset()) {
             last_read = CO_TRY(co_await fetch(offset, kBatchWaitMs));
+            std::int64_t bytes = last_read.empty() ? kLargeReadBytes : 0;
+            std::ranges::for_each(last_read, [&](const auto& batch) { bytes += batch.size; });
+            bytes_left -= std::min(bytes, std::max<std::int64_t>(bytes_left, 1));
         } else if (++look_ups % kBatchesPerTurn == 0) {
             CO_TRY(co_await jobs::next_turn(link.controls.runtime.loop));
         }

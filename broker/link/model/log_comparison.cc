@@ -79,8 +79,8 @@ jobs::Job<> LogSearch::raise_common_end(Comparison& found) {
 
 jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
                                    std::optional<mirror::CutOver> cut_over, std::int64_t samples) {
-    LogSearch search{own, source,
-                     cut_over && cut_over->offset <= source.end ? cut_over : std::nullopt};
+    cut_over = cut_over && cut_over->offset <= source.end ? cut_over : std::nullopt;
+    LogSearch search{own, source, cut_over};
     std::int64_t at = std::max(own.start, source.start);
     const std::int64_t end = std::min(own.end, source.end);
     Comparison found{.common_end = own.start, .own_end = own.end};
@@ -100,6 +100,10 @@ jobs::Job<Comparison> compare_logs(ComparedLog own, ComparedLog source,
     if (search.cut_over && found.common_end < search.cut_over->offset) {
         search.trusts_removed = true;
         CO_TRY(co_await search.raise_common_end(found));
+    }
+    // The search has disproved the cut-over that spared the logs the comparison from their start.
+    if (cut_over && !search.cut_over) {
+        co_return co_await compare_logs(own, source, std::nullopt, samples);
     }
     found.tail = own.end - found.common_end;
     // A log that has nothing in common begins anew, so that it gets all of the source's records.

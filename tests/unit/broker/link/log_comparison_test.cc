@@ -77,6 +77,7 @@ TEST_CASE_METHOD(TwoLogs, "A cut-over proves nothing once the source has gone ba
 TEST_CASE_METHOD(TwoLogs, "An equal batch does not hide a sample that differs") {
     samples = 8;
     REQUIRE(compare("abxde", "abcdef") == "2 3");
+    REQUIRE(compare("axcdefgh", "abcdefgz", mirror::CutOver{8, 3}) == "1 7");
     REQUIRE(compare("a.c.e", ".b..ef") == "5 0");
     const std::string same(500, 'a');
     REQUIRE(compare(same + std::string(200, 'x') + same, same + std::string(200, 'y') + same) ==
