@@ -155,8 +155,9 @@ class Connection {
     std::size_t begun() const { return x_begun; }
     std::size_t in_flight() const { return x_due_times.size(); }
     bool is_sending() const { return !x_unsent.empty(); }
+    // The kernel's work grows with the sockets that are polled, so idle ones are left out.
     pollfd interest() const {
-        return {.fd = x_socket,
+        return {.fd = in_flight() > 0 ? x_socket : -1,
                 .events = static_cast<short>(POLLIN | (is_sending() ? POLLOUT : 0))};
     }
 
