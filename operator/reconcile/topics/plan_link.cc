@@ -87,10 +87,10 @@ bool wants_mirrors(const LinkInput& input, const std::string& pattern) {
            std::ranges::none_of(input.link.spec.cut_overs, overlaps);
 }
 
-std::optional<LinkRequest> next_attachment(const LinkInput& input) {
+std::optional<LinkRequest> next_attachment(const LinkInput& input, bool only_schemas = false) {
     for (const auto& [topics, cuts] : input.link.spec.attachments) {
         if (std::ranges::count(input.link.status.attached, topics) == 0 &&
-            wants_mirrors(input, topics)) {
+            (!only_schemas || topics == kafka::kSchemasTopic) && wants_mirrors(input, topics)) {
             return LinkRequest{LinkAction::attach, topics, tail_remedy(cuts)};
         }
     }
@@ -141,6 +141,12 @@ bool has_unwanted_promotion(const api::ClusterLinkSpec& spec, const ObservedLink
         if (entry.state == api::LinkGoal::promoted) {
             std::ranges::copy(topics_of(link, entry), std::inserter(wanted, wanted.end()));
         }
+    }
+    // The brokers promote the schemas with the last mirror.
+    if (!wanted.empty() && std::ranges::none_of(link.topics, [](const ObservedMirror& topic) {
+            return is_following(state_of_mirror(&topic));
+        })) {
+        wanted.insert(find_by(link.topics, kafka::kSchemasTopic, &ObservedMirror::name));
     }
     return kafka::link_state_of(link.state) == kafka::LinkState::promoting ||
            std::ranges::any_of(link.topics, [&wanted](const ObservedMirror& topic) {
@@ -294,7 +300,9 @@ api::Condition plan_present_link(const LinkInput& input, LinkPlan& plan) {
     if (!plan.request && has_other_settings(input)) {
         return plan_update(input, plan);
     }
+    // A promotion may be refused until the schemas are attached.
     plan.request = plan.request.or_else([&] { return next_after_deletion(input); })
+                       .or_else([&] { return next_attachment(input, true); })
                        .or_else([&] { return next_promotion(spec, link); })
                        .or_else([&] { return next_attachment(input); });
     return plan.request ? not_ready("Altering", "the link is being changed")

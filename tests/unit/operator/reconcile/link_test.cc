@@ -153,6 +153,21 @@ TEST_CASE("a promotion of some topics is called off when its entry is removed") 
     REQUIRE_FALSE(plan_link(input).request);
 }
 
+TEST_CASE("the schemas are promoted with the last topic, and attached before a promotion") {
+    LinkInput input = running();
+    input.link.spec.cut_overs = {{"b", api::LinkGoal::promoted}};
+    input.observed->topics = {mirror("_schemas", "promoting"), mirror("b", "promoting")};
+    REQUIRE_FALSE(plan_link(input).request);
+    input.observed->topics.push_back(mirror("c", "mirroring"));
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::resume});
+
+    input.observed->topics = {mirror("_schemas", "stopped"), mirror("b", "mirroring")};
+    input.link.spec.attachments = {{"c", false}};
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::promote, "b"});
+    input.link.spec.attachments = {{"_schemas", false}};
+    REQUIRE(plan_link(input).request == LinkRequest{LinkAction::attach, "_schemas"});
+}
+
 TEST_CASE("deleting the resource changes no mirror topic") {
     LinkInput input = running();
     input.link.metadata.deletion_timestamp = "2026-01-01T00:00:00Z";
