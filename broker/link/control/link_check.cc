@@ -222,7 +222,8 @@ void list_topics(const LinkContext& link, const std::vector<MirrorTopic>& topics
 
 Findings findings_in(const LinkStatus& status, const LinkContext& link) {
     Findings findings;
-    for (const std::string& obstacle : promotion_obstacles(link, link.topics())) {
+    for (const std::string& obstacle :
+         promotion_obstacles(link, with_schemas(link, link.topics()))) {
         findings.push_back({"stopped", true, obstacle});
     }
     std::vector<std::string> behind;

@@ -54,6 +54,17 @@ std::vector<MirrorTopic> chosen_topics(const LinkContext& link, const std::set<s
     return topics;
 }
 
+// Schemas that are cut over by name while other topics stay mirrors have left on purpose.
+bool moves_schemas_first(const LinkContext& link, const std::vector<MirrorTopic>& topics) {
+    const auto has = [&](std::string_view name) {
+        return std::ranges::binary_search(topics, name, {}, &MirrorTopic::name);
+    };
+    return has(kafka::kSchemasTopic) && !link.settings.implies_topic(kafka::kSchemasTopic) &&
+           std::ranges::any_of(link.topics(), [&](const MirrorTopic& topic) {
+               return topic.record->phase < Phase::draining && !has(topic.name);
+           });
+}
+
 Result<OrderPlan> plan_promotion(const LinkRunner& runner, const std::vector<MirrorTopic>& topics,
                                  bool is_whole) {
     const LinkContext& link = runner.context();
@@ -176,8 +187,14 @@ Result<OrderPlan> plan_resumption(const LinkContext& link, const std::vector<Mir
                         "this remedy applies; see `millrace link status {}`",
                         link.name));
     }
-    plan.change_link = [is_whole](LinkRecord& record) {
+    const bool keeps_schemas = std::ranges::any_of(topics, [](const MirrorTopic& topic) {
+        return topic.name == kafka::kSchemasTopic && topic.record->phase == Phase::draining;
+    });
+    plan.change_link = [is_whole, keeps_schemas](LinkRecord& record) {
         record.is_paused = false;
+        if (keeps_schemas) {
+            record.detached.erase(std::string(kafka::kSchemasTopic));
+        }
         if (is_whole && record.phase == LinkPhase::promoting) {
             record.phase = LinkPhase::open;
         }
@@ -240,11 +257,16 @@ Result<OrderPlan> plan_order(const LinkRunner& runner, const kafka::AlterLinkReq
     if (action == LinkAction::resume) {
         return plan_resumption(link, topics, is_whole, static_cast<LinkRemedy>(request.remedy));
     }
-    if (action == LinkAction::promote) {
-        return plan_promotion(runner, topics, is_whole);
-    }
-    if (action == LinkAction::failover) {
-        return plan_failover(link, topics, is_whole);
+    if (action == LinkAction::promote || action == LinkAction::failover) {
+        OrderPlan plan =
+            TRY(action == LinkAction::promote ? plan_promotion(runner, topics, is_whole)
+                                              : plan_failover(link, topics, is_whole));
+        if (moves_schemas_first(link, topics)) {
+            plan.change_link = [](LinkRecord& record) {
+                record.detached.emplace(kafka::kSchemasTopic);
+            };
+        }
+        return plan;
     }
     return action == LinkAction::remove ? plan_deletion(link, topics)
                                         : refuse_order("this release does not know the action");

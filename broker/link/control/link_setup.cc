@@ -83,7 +83,7 @@ struct LinkSetup::Trial {
     std::vector<std::string> failures = {};                   // of comparisons
     std::string note = {};
     bool takes_all = sets_aside();  // also the topics that were in the way before an update
-    bool adds_schemas = false;      // to the topics that an attachment names
+    bool adds_schemas = false;      // an attachment takes them only for the sake of other topics
 
     bool is(kafka::LinkAction action) const { return request.action == std::to_underlying(action); }
     bool sets_aside() const {
@@ -282,8 +282,10 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
             return topic.record->phase >= mirror::Phase::stopping && topic.name != name &&
                    !(trial.recalled.contains(topic.name) && is_offered(topic.name));
         });
-        trial.adds_schemas =
-            link.have_schemas_left() && !has_live_topics && trial.recalled.insert(name).second;
+        trial.adds_schemas = link.have_schemas_left() && trial.request.topics != name;
+        if (trial.adds_schemas && !has_live_topics) {
+            trial.recalled.insert(name);
+        }
     } else if (link.record.is_closed()) {
         trial.note = "The link has ended; millrace link attach --topics makes it copy again.";
         return {};

@@ -21,9 +21,9 @@ std::vector<std::string> promotion_obstacles(const LinkContext& link,
     }
     for (const MirrorTopic& topic : topics) {
         if (const auto stopped = link.facts_of(topic).first_stop(*topic.record)) {
-            obstacles.push_back(fmt::format("{}-{} is stopped, so records may be missing. {}",
-                                            topic.name, stopped->first,
-                                            describe_stop(link.name, topic.name, stopped->second)));
+            obstacles.push_back(fmt::format(
+                "{}-{} is stopped, so records may be missing. {}", topic.name, stopped->first,
+                describe_stop(topic.record->link, topic.name, stopped->second)));
         }
     }
     // Such a broker needs a closing record, which some clients show. A failover cannot wait.
@@ -33,15 +33,22 @@ std::vector<std::string> promotion_obstacles(const LinkContext& link,
     return obstacles;
 }
 
-std::vector<MirrorTopic> with_schemas(const LinkContext& link,
-                                      const std::vector<MirrorTopic>& topics) {
-    std::vector<MirrorTopic> all = link.topics();
-    std::erase_if(all, [&](const MirrorTopic& topic) {
-        return !std::ranges::binary_search(topics, topic.name, {}, &MirrorTopic::name) &&
-               (topic.name != kafka::kSchemasTopic ||
-                topic.record->phase >= mirror::Phase::stopping);
-    });
-    return all;
+std::vector<MirrorTopic> with_schemas(const LinkContext& link, std::vector<MirrorTopic> topics) {
+    const std::string name(kafka::kSchemasTopic);
+    const MirrorTopic schemas{name, value_or(link.controls.records, name, nullptr)};
+    const auto place = std::ranges::lower_bound(topics, name, {}, &MirrorTopic::name);
+    if (schemas.record == nullptr || schemas.record->phase >= mirror::Phase::stopping ||
+        link.controls.services.metadata.topic(name) == nullptr ||
+        (place != topics.end() && place->name == name)) {
+        return topics;
+    }
+    // Another link may bring them, if the id of the topic shows that it has the same source.
+    if (schemas.record->link == link.name ||
+        (link.settings.implies_topic(name) && !link.record.detached.contains(name) &&
+         !schemas.record->source_topic_id.is_zero() && link.at_source(schemas) != nullptr)) {
+        topics.insert(place, schemas);
+    }
+    return topics;
 }
 
 std::vector<MirrorTopic> Drain::draining() const {
@@ -75,9 +82,9 @@ Job<> Drain::look(bool has_settings) {
     const std::vector<MirrorTopic> topics = draining();
     const bool is_whole = x_link.record.phase == LinkPhase::promoting;
     CO_TRY(with_context("the source", co_await x_topics.read_metadata()));
-    const std::vector<MirrorTopic> watched = is_whole ? topics : with_schemas(x_link, topics);
+    const std::vector<MirrorTopic> watched = with_schemas(x_link, topics);
     DrainWatch::Look seen;
-    seen.copied = CO_TRY(copied_ends(watched, is_whole));
+    seen.copied = CO_TRY(copied_ends(topics, is_whole));
     seen.group_offsets =
         CO_TRY(with_context("the offsets of the groups", co_await x_offsets.run(true))).fingerprint;
     seen.source = CO_TRY(co_await ask_source_ends(x_link, watched, SourceEnd::high_watermark));
@@ -104,6 +111,7 @@ Result<Ends> Drain::copied_ends(const std::vector<MirrorTopic>& topics, bool is_
             missing = "the topic " + topic.name;
         }
     }
+    taken = with_schemas(x_link, std::move(taken));
     if (const auto obstacles = promotion_obstacles(x_link, taken); !obstacles.empty()) {
         missing = "a remedy: " + obstacles.front();
     }

@@ -14,8 +14,7 @@ std::vector<std::string> promotion_obstacles(const LinkContext& link,
                                              const std::vector<MirrorTopic>& topics);
 
 // Adds the mirror of the schemas, which the records of any topic may need. The order is by name.
-std::vector<MirrorTopic> with_schemas(const LinkContext& link,
-                                      const std::vector<MirrorTopic>& topics);
+std::vector<MirrorTopic> with_schemas(const LinkContext& link, std::vector<MirrorTopic> topics);
 
 class Drain {
  public:

@@ -87,14 +87,14 @@ std::string TopicCopy::missing(bool is_whole) const {
 }
 
 std::string TopicCopy::refused(bool is_whole) const {
-    const TopicChoice choice = choose(x_source_links);
+    const TopicChoice choice = is_whole ? choose(x_source_links) : TopicChoice();
     std::vector<std::string> refusals;
-    if (std::string schemas = schemas_problem();
-        !schemas.empty() && !x_link.settings.implies_topic(kafka::kSchemasTopic)) {
-        refusals.push_back(std::move(schemas));
+    if (!x_link.settings.implies_topic(kafka::kSchemasTopic)) {
+        refusals.push_back(schemas_problem());
+        std::erase(refusals, "");
     }
     for (const auto& [name, why] : choice.refusals) {
-        if (is_whole && name != kafka::kSchemasTopic) {
+        if (name != kafka::kSchemasTopic) {
             refusals.push_back(with_ways_on(x_link.name, name, why));
         }
     }
@@ -103,12 +103,14 @@ std::string TopicCopy::refused(bool is_whole) const {
 
 std::string TopicCopy::schemas_problem() const {
     const std::string name(kafka::kSchemasTopic);
+    if (x_link.record.is_closed()) {
+        return "";
+    }
     // A topic that is being promoted may follow the schemas, as after a crash in their cut-over.
     const auto stays = [](const MirrorTopic& topic) {
         return topic.record->phase < mirror::Phase::draining;
     };
-    if (!x_link.record.is_closed() && x_link.have_schemas_left() &&
-        std::ranges::any_of(x_link.topics(), stays)) {
+    if (x_link.have_schemas_left() && std::ranges::any_of(x_link.topics(), stays)) {
         return with_ways_on(
             x_link.name, name,
             "the source's new schemas are not copied, because _schemas was cut over");

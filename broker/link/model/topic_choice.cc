@@ -110,7 +110,7 @@ TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
         // Another link between the two clusters may bring the schemas already.
         const bool is_shared = origin.topic != nullptr
                                    ? !has_ended(origin.topic->state)
-                                   : record != nullptr && record->link != mirror::kDeletedLink &&
+                                   : record != nullptr && record->phase < mirror::Phase::stopping &&
                                          record->source_topic_id == topic.id;
         const bool is_settled = (record != nullptr && record->link == link) ||
                                 here.detached.contains(name) ||

@@ -381,7 +381,7 @@ void MirrorPartition::take_range(log::EpochStart first, std::int64_t end) {
     }
     const OwnLog own = own_log(partition->log());
     const auto [start_epoch, start] = first;
-    if (start == own.end && !own.is_empty() && start != x_heard_start &&
+    if (start == own.end && !own.is_empty() && start != x_heard_start && start_epoch >= 0 &&
         start_epoch != last_epoch()) {
         x_replicas.surroundings().events.emit(
             {kUnverified,

@@ -544,8 +544,41 @@ def schemas_of_unattached_topics(rig):
     link.run("failover", "--topics", "t", "--timeout", "3", status=1)
     link.target.write(SCHEMAS, "used by t")
     rig.checks.check("attach leaves t out", "cannot compare t" in link.run("attach", "--topics", "t", "--set-aside-tail", status=1))
+    link.run("attach", "--topics", ".*", "--set-aside-tail", status=1)
     link.target.write(SCHEMAS, "also used by t")
     rig.checks.equal("and so its schemas", link.target.values(SCHEMAS), ["theirs", "used by t", "also used by t"])
+
+
+def schemas_moved_first(rig):
+    link = copying(rig)
+    for name in "u", "_schemas":
+        await_round(link, name)
+    link.run("promote", "--topics", "_schemas")
+    link.target.write(SCHEMAS, "ours")
+    link.run("attach", "--topics", "t", "--set-aside-tail")
+    rig.checks.equal("schemas that were promoted by name stay live", link.target.values(SCHEMAS), ["ours"])
+    link.run("promote", "--topics", "t")
+
+
+def schemas_of_another_link(rig):
+    first = rig.new_link(source=rig.new_site().start())
+    source, second = first.source, rig.new_link("second", first.source, first.target)
+    for name in "t", "u", "v", "_schemas":
+        source.write(source.create(name), "theirs")
+    for link, topics in (first, "t"), (second, "u|v"):
+        link.create(topics)
+        link.run("status", "--wait")
+    first.run("pause")
+    registry = source.producer("registry")
+    registry.send(SCHEMAS, ["new"])
+    rig.checks.check("a promotion waits for them", "_schemas-0" in second.run("promote", "--topics", "u", "--timeout", "3", status=1))
+    registry.end(True)
+    first.run("resume")
+    second.run("promote", "--topics", "u")
+    rig.checks.equal("and has them", first.target.values(SCHEMAS), ["theirs", "new"])
+    first.run("promote")
+    second.await_status("schemas are not copied")
+    second.run("promote")
 
 
 def schemas_after_a_trial(rig):
@@ -661,7 +694,8 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          narrowed_link, colliding_topic, late_writes, schemas, schemas_after_a_trial, longer_history, missing_rights, tiered_tail,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
-         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics, replaced_and_deleted]
+         promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics, replaced_and_deleted,
+         schemas_moved_first, schemas_of_another_link]
 
 
 def main(binaries, kind, *chosen):
