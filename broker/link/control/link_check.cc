@@ -205,6 +205,37 @@ void check_partitions(const LinkContext& link, const std::vector<MirrorTopic>& t
     }
 }
 
+// A source leaves out the topics that the link may not describe, and refuses them only by name.
+Job<> check_hidden(const LinkContext& link, Findings& findings) {
+    std::vector<std::string> hidden;
+    for (const MirrorTopic& topic : link.topics()) {
+        if (topic.record->phase < mirror::Phase::stopping && link.at_source(topic) == nullptr &&
+            !link.facts_of(topic).first_stop(*topic.record)) {
+            hidden.push_back(topic.name);
+        }
+    }
+    if (!hidden.empty()) {
+        findings.push_back({"source", true,
+                            "the source does not show these mirrors' topics; give the link Read "
+                            "on them, or detach them: " +
+                                summary_of(hidden)});
+    }
+    const std::string name(kafka::kSchemasTopic);
+    if (!link.settings.takes_schemas(name) || link.record.detached.contains(name) ||
+        link.metadata->topics.contains(name)) {
+        co_return {};
+    }
+    const auto named = co_await Future<mirror::SourceMetadata>(
+        [&](const auto& done) { link.source->ask_metadata(std::vector{name}, done); });
+    if (named &&
+        value_or(named->topics, name, {}).error == kafka::ErrorCode::topic_authorization_failed) {
+        findings.push_back({"schemas", false,
+                            "the link may not describe _schemas, so any schemas of the source are "
+                            "not copied; it needs Read on that topic, or --no-schemas"});
+    }
+    co_return {};
+}
+
 // The mirrors, and the other topics that the source shows.
 void list_topics(const LinkContext& link, const std::vector<MirrorTopic>& topics,
                  Findings& findings) {
@@ -265,9 +296,11 @@ Job<Findings> check_source(LinkContext& link, SourceWork& work) {
     }
     list_topics(link, topics, findings);
     check_partitions(link, topics, findings);
-    std::array checks{check_users(link, findings), check_grants(link, findings),
+    std::array checks{check_users(link, findings),
+                      check_grants(link, findings),
                       check_settings(work.settings(), topics, findings),
                       check_transactions(link, topics, findings),
+                      check_hidden(link, findings),
                       check_groups(link, work.offsets(), findings)};
     CO_TRY(co_await jobs::in_parallel(checks.size(), checks.size(),
                                       [&](std::size_t i) { return std::move(checks.at(i)); }));

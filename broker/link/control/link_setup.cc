@@ -276,12 +276,17 @@ Status LinkSetup::choose(Trial& trial, const SourceLinks& source_links) const {
                 "millrace link update changes its patterns");
         }
         // The schemas return with the last topic that was cut over. While another one is live
-        // here, its writers need them.
+        // here, also by another link to this source, its writers need them.
         const std::string name(kafka::kSchemasTopic);
-        const bool has_live_topics = std::ranges::any_of(link.topics(), [&](const auto& topic) {
+        const auto stays_live = [&](const MirrorTopic& topic) {
             return topic.record->phase >= mirror::Phase::stopping && topic.name != name &&
                    !(trial.recalled.contains(topic.name) && is_offered(topic.name));
-        });
+        };
+        const bool has_live_topics =
+            std::ranges::any_of(x_controls.store.value(), [&](const auto& one) {
+                return one.second.source_id() == link.record.source_id() &&
+                       std::ranges::any_of(topics_of(x_controls, one.first), stays_live);
+            });
         trial.adds_schemas = link.have_schemas_left() && trial.request.topics != name;
         if (trial.adds_schemas && !has_live_topics) {
             trial.recalled.insert(name);
@@ -351,6 +356,10 @@ Status LinkSetup::judge_topics(Trial& trial) const {
     std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
     const std::string tails = describe_tails(choice.existing);
     std::string losses = tails.empty() ? "" : fmt::format("set aside {}; ", tails);
+    const Attachment* schemas = find_by(choice.existing, kafka::kSchemasTopic, &Attachment::name);
+    if (schemas != nullptr && !describe_tails({*schemas}).empty()) {
+        losses += "records here that use a schema which is set aside cannot be decoded; ";
+    }
     if (!heads.empty()) {
         const std::string old = "old records that the source no longer has: " + summary_of(heads);
         losses += fmt::format("{}delete {}; a link with --keep-log-start keeps them; ",

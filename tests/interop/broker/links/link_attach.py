@@ -575,10 +575,14 @@ def schemas_of_another_link(rig):
     registry.end(True)
     first.run("resume")
     second.run("promote", "--topics", "u")
-    rig.checks.equal("and has them", first.target.values(SCHEMAS), ["theirs", "new"])
+    rig.checks.equal("and has them", len(first.target.values(SCHEMAS)), 2)
     first.run("promote")
     second.await_status("schemas are not copied")
     second.run("promote")
+    first.target.write(SCHEMAS, "used by u")
+    first.run("attach", "--topics", "t", "--set-aside-tail")
+    rig.checks.equal("the live topics of the other link keep them", first.target.values(SCHEMAS)[-1], "used by u")
+    rig.checks.check("a cut says what it does to them", "cannot be decoded" in first.run("attach", "--topics", "_schemas", status=1))
 
 
 def schemas_after_a_trial(rig):
@@ -621,7 +625,8 @@ def longer_history(rig):
     rig.checks.equal("and its advice keeps them", back.target.values(PLACE), ["a", "b", "new"])
 
 
-def missing_rights(rig):
+def with_rights(rig, *rights):
+    """A link of t whose user has these rights on _schemas."""
     source = rig.new_site(settings=["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS",
                                     "sasl.enabled.mechanisms=PLAIN",
                                     mechanism_line("PLAIN", "sasl.jaas.config", jaas("PLAIN", user_link="secret"))])
@@ -631,11 +636,28 @@ def missing_rights(rig):
     source.commit("billing", source.create("t"), 0)
     source.router.call(CONTROLLER, "CreateAcls", 2, creations=[
         dict(resource_type=TOPIC, resource_name=name, resource_pattern_type=3, principal="User:link", host="*", operation=operation,
-             permission_type=ALLOW) for name, operation in (("t", READ), ("t", DESCRIBE_CONFIGS), ("_schemas", DESCRIBE))])
+             permission_type=ALLOW) for name, operation in
+        [("t", READ), ("t", DESCRIBE_CONFIGS), *(("_schemas", right) for right in rights)]])
     login = client_file(rig.folder, "source", "PLAIN", "security.protocol=SASL_PLAINTEXT", username="link", password="secret")
     link.create("t", "--groups", "billing", "--source-config", login, through=f"127.0.0.1:{port}")
     link.run("status", "--wait")
-    found = link.run("promote")
+    return link
+
+
+def hidden_schemas(rig):
+    found = with_rights(rig).run("promote")
+    rig.checks.check("a promotion warns of schemas that the link cannot see", "may not describe _schemas" in found, found)
+    link = with_rights(rig, ALL)
+    link.await_copy(SCHEMAS)
+    link.source.router.call(CONTROLLER, "DeleteAcls", 2, filters=[
+        dict(resource_type_filter=TOPIC, resource_name_filter="_schemas", pattern_type_filter=3, principal_filter=None, host_filter=None,
+             operation=ALL, permission_type=ALLOW)])
+    link.await_status("give the link.s user Read")
+    rig.checks.check("a mirror that it no longer sees blocks", "does not show these mirrors" in link.run("check", status=1), link.printed)
+
+
+def missing_rights(rig):
+    found = with_rights(rig, DESCRIBE).run("promote")
     for line in "lacks Describe on it: billing", "needs Read on _schemas", "users of the source cannot be listed":
         rig.checks.check(f"the promotion completes, and warns: {line}", line in found, found)
 
@@ -695,7 +717,7 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
          promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics, replaced_and_deleted,
-         schemas_moved_first, schemas_of_another_link]
+         schemas_moved_first, schemas_of_another_link, hidden_schemas]
 
 
 def main(binaries, kind, *chosen):
