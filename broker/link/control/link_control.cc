@@ -19,6 +19,28 @@ constexpr Duration kHurriedPollInterval = 100ms;
 constexpr Duration kAwaitedPollInterval = 20ms;
 constexpr Duration kPollIntervalWithoutLinks = 3600s;
 
+// What a failover of these topics has to say about positions, if anything.
+std::string note_of(OffsetCopy::Missing missing, const std::vector<std::string>& topics) {
+    constexpr std::size_t kGroupsNamedMax = 100;
+    const auto concerned = to_set<std::string>(topics);
+    std::erase_if(missing.topics, [&](const auto& name) { return !concerned.contains(name); });
+    std::string note;
+    if (!missing.topics.empty()) {
+        note += fmt::format(
+            "no round of positions has completed for {} since the link was set up "
+            "or the controller changed; ",
+            summary_of(missing.topics, ", "));
+    }
+    if (!missing.groups.empty()) {
+        note += fmt::format("the positions of these groups were not stored: {}; ",
+                            summary_of(missing.groups, ", ", kGroupsNamedMax));
+    }
+    return note.empty()
+               ? note
+               : note +
+                     "a group or queue without a position may skip records, so check them before its clients start";
+}
+
 }  // namespace
 
 LinkControl::LinkControl(const api::Peers& peers, api::Services& services, const Znodes& znodes,
@@ -145,8 +167,14 @@ OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
     }
     const bool is_setup = action == create || action == update || action == attach;
     const LinkRunner* ordered = is_setup ? nullptr : CO_TRY(runner_of(request.name));
+    const auto missing = action == failover || action == detach ? ordered->missing_positions()
+                                                                : OffsetCopy::Missing();
     auto outcome =
         co_await (is_setup ? x_setup.run(request, by) : carry_out(*ordered, request, by));
+    if (const std::string note = outcome ? note_of(missing, outcome->topics) : ""; !note.empty()) {
+        log_warning("link", "the link {} is failed over, but {}", request.name, note);
+        outcome->note += (outcome->note.empty() ? "" : "; ") + note;
+    }
     if (const auto runner = runner_of(request.name); runner && outcome) {
         (*runner)->hurry();
     }
@@ -185,6 +213,9 @@ Job<> LinkControl::add_findings(std::vector<LinkStatus>& links) {
             co_return fail(opened->source.error());
         }
         link.findings = findings_in(link, x_running.at(link.name).runner->context());
+        if (std::string owed = x_running.at(link.name).runner->owed_limits(); !owed.empty()) {
+            link.findings.push_back({"groups", false, std::move(owed)});
+        }
         if (!has_ended(link.state)) {
             checks.emplace_back(&link.findings, x_running.at(link.name).runner->check());
         }

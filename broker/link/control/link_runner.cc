@@ -30,16 +30,6 @@ bool is_deleted_at_source(const SourceWork* work, const MirrorTopic& topic) {
            optional_value(work->deleted(), topic.name) == topic.record->source_topic_id;
 }
 
-void add_owed_limits(const LinkContext& link, LinkStatus& status) {
-    if (std::ranges::any_of(link.topics(),
-                            [](const MirrorTopic& topic) { return topic.record->owes_limits; })) {
-        status.problems.push_back(
-            {"groups",
-             "some groups or queues had no working coordinator at the cut-over; start its broker. "
-             "Their positions are then lowered to the end of the copy, or they may skip new records"});
-    }
-}
-
 }  // namespace
 
 LinkRunner::LinkRunner(const Controls& controls, std::string name, LinkRecord record,
@@ -212,6 +202,36 @@ void LinkRunner::take_sample() {
     }
 }
 
+OffsetCopy::Missing LinkRunner::missing_positions() const {
+    return x_work != nullptr ? x_work->offsets().missing() : OffsetCopy(x_link).missing();
+}
+
+std::string LinkRunner::owed_limits() const {
+    const auto owes = [](const MirrorTopic& topic) { return topic.record->owes_limits; };
+    return std::ranges::none_of(x_link.topics(), owes)
+               ? ""
+               : "some groups or queues had no working coordinator at the cut-over; start its broker. "
+                 "Their positions are then lowered to the end of the copy, or they may skip new records";
+}
+
+std::vector<LinkStatus::Problem> LinkRunner::problems() const {
+    auto all = x_work == nullptr ? std::vector<LinkStatus::Problem>{{"source", x_source_problem}}
+                                 : x_work->problems();
+    const bool has_source = all.empty() || all.front().kind != "source";
+    if (has_source && !x_link.record.is_paused && x_link.has_fetching_topics()) {
+        for (std::string& problem : x_link.controls.reports.problems_of(x_link.name)) {
+            all.push_back({"brokers", std::move(problem)});
+        }
+        if (std::string awaited = x_work->offsets().awaited(); !awaited.empty()) {
+            all.push_back({"positions", std::move(awaited)});
+        }
+    }
+    if (std::string owed = owed_limits(); !owed.empty()) {
+        all.push_back({"groups", std::move(owed)});
+    }
+    return all;
+}
+
 LinkStatus LinkRunner::status(bool with_partitions) const {
     const Controls& controls = x_link.controls;
     LinkStatus status{
@@ -242,16 +262,8 @@ LinkStatus LinkRunner::status(bool with_partitions) const {
             shown.source_change.clear();  // the operator would delete records
         }
     }
-    status.problems = x_work == nullptr
-                          ? std::vector<LinkStatus::Problem>{{"source", x_source_problem}}
-                          : x_work->problems();
+    status.problems = problems();
     const bool has_source = status.problems.empty() || status.problems.front().kind != "source";
-    if (has_source && !x_link.record.is_paused && x_link.has_fetching_topics()) {
-        for (std::string& problem : controls.reports.problems_of(x_link.name)) {
-            status.problems.push_back({"brokers", std::move(problem)});
-        }
-    }
-    add_owed_limits(x_link, status);
     sum_up(status, x_link.record,
            x_work != nullptr && x_work->topics().missing().empty() &&
                ((has_source && !x_link.record.is_paused) || !status.topics.empty()));

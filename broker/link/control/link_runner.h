@@ -25,6 +25,9 @@ class LinkRunner {
     std::string refused_topics(bool is_whole) const {
         return x_work == nullptr ? "" : x_work->topics().refused(is_whole);
     }
+    OffsetCopy::Missing missing_positions() const;
+    // Empty unless a cut-over has left positions that must still be lowered.
+    std::string owed_limits() const;
     const LinkContext& context() const { return x_link; }
 
  private:
@@ -45,6 +48,7 @@ class LinkRunner {
     bool is_missed(const MirrorTopic& topic);
     void note_detached();
     void take_sample();
+    std::vector<LinkStatus::Problem> problems() const;
 
     LinkContext x_link;
     std::string x_source_problem;        // why there is no work

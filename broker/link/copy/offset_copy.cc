@@ -116,6 +116,7 @@ struct OffsetCopy::Round {
         kafka::Uuid own_id;
         std::shared_ptr<const mirror::MirrorRecord> record;
         std::int32_t lowest_epoch = 0;
+        std::size_t partition_count = 0;
         std::map<std::int32_t, std::int64_t> ends = {};  // of the partitions whose copy is in order
         bool is_written = false;
     };
@@ -130,8 +131,26 @@ struct OffsetCopy::Round {
     std::map<kafka::TopicPartition, std::uint64_t> fingerprints = {};
     Found found = {};
     Status status = {};
+    std::map<std::string, bool> is_stored = {};  // of the groups that the source has listed
+    bool is_listed = false;
+    std::string delay = {};
 
-    void note(const Status& step) { status = status ? step : status; }
+    void note(const Status& step) {
+        status = status ? step : status;
+        note_delay(step);
+    }
+    // Keeps the first failure that may pass.
+    void note_delay(const Status& step) {
+        if (!step && delay.empty() && step.error().code != Errc::conflict &&
+            step.error().code != Errc::unsupported) {
+            delay = step.error().message;
+        }
+    }
+    void note_unstored(const std::string& id) {
+        if (is_stored.contains(id)) {
+            is_stored[id] = false;
+        }
+    }
     // Keeps the failure of one job from ending the others.
     Job<> note_job(std::string_view what, Job<> step) {
         note(with_context(what, co_await step));
@@ -161,8 +180,12 @@ struct OffsetCopy::Round {
                          fmt::format("{}, and both have changed from {}; make them equal with "
                                      "`kafka-{}-groups.sh --reset-offsets` on either cluster",
                                      both, linked, queues.contains(id) ? "share" : "consumer"));
+            note_unstored(id);
         } else if (is_final) {
             note(about_group(id, fail(Errc::busy, both + ", and cannot follow yet")));
+        } else if (value_or(is_stored, id, false)) {
+            note_unstored(id);
+            note_delay(about_group(id, fail(Errc::busy, both + ", and cannot follow yet")));
         }
     }
 };
@@ -184,11 +207,12 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
     CO_TRY(co_await jobs::in_parallel(brokers.size(), brokers.size(), [&](std::size_t i) {
         return round.note_job(kUnlisted, list_groups(round, kafka::BrokerId(brokers[i])));
     }));
-    if (is_final) {
-        round.note(with_context(kUnlisted, check_coordinators(x_link, kafka::kGroupTopic)));
-        round.note(round.queues.empty() ? Status()
-                                        : check_coordinators(x_link, kafka::kShareTopic));
+    for (const Status& led :
+         {with_context(kUnlisted, check_coordinators(x_link, kafka::kGroupTopic)),
+          round.queues.empty() ? Status() : check_coordinators(x_link, kafka::kShareTopic)}) {
+        is_final ? round.note(led) : round.note_delay(led);
     }
+    round.is_listed = round.status && round.delay.empty();
     round.found.unseen = unseen_groups(x_link, round.listed);
     note_topics(round);
     CO_TRY(co_await jobs::in_parallel(kGroupsAtOnce, kGroupsAtOnce,
@@ -204,6 +228,9 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
     CO_TRY(co_await round.note_job("cannot copy the settings of groups", copy_settings(round)));
     CO_TRY(co_await confirm(round));
     CO_TRY(co_await commit(round));
+    if (!is_final) {
+        remember(round);
+    }
     CO_TRY(round.status);
     std::ranges::sort(round.found.copied);
     if (!is_final) {
@@ -212,6 +239,59 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
         co_return fail(Errc::busy, round.found.conflicts.front());
     }
     co_return round.found;
+}
+
+void OffsetCopy::remember(Round& round) {
+    if (!round.is_listed) {
+        round.is_stored.merge(x_is_stored);
+    }
+    x_is_stored = std::move(round.is_stored);
+    x_was_listed |= round.is_listed;
+    x_delay = round.delay;
+    std::erase_if(x_covered,
+                  [this](const auto& one) { return !x_link.controls.records.contains(one.first); });
+    for (const auto& [name, topic] : round.topics) {
+        if (x_delay.empty() && topic.ends.size() == topic.partition_count) {
+            x_covered[name] = {topic.own_id, topic.record->epoch_floor, topic.partition_count};
+        }
+    }
+}
+
+bool OffsetCopy::is_covered(const MirrorTopic& topic) const {
+    const auto* own = x_link.controls.services.metadata.topic(topic.name);
+    return optional_value(x_covered, topic.name) ==
+           Shape(own->id, topic.record->epoch_floor, own->partitions.size());
+}
+
+OffsetCopy::Missing OffsetCopy::missing() const {
+    Missing missing;
+    if (!x_link.settings.groups || !x_link.has_fetching_topics()) {
+        return missing;
+    }
+    for (const MirrorTopic& topic : x_link.topics()) {
+        if (topic.record->phase < mirror::Phase::stopping && !(x_was_listed && is_covered(topic))) {
+            missing.topics.push_back(topic.name);
+        }
+    }
+    for (const auto& [id, is_stored] : x_is_stored) {
+        if (!is_stored) {
+            missing.groups.push_back(fmt::format("{:.200}", id));
+        }
+    }
+    return missing;
+}
+
+std::string OffsetCopy::awaited() const {
+    const auto is_awaited = [this](const MirrorTopic& topic) {
+        return topic.record->fetches() && !is_covered(topic) &&
+               !x_link.facts_of(topic).first_stop(*topic.record);
+    };
+    if (!x_link.settings.groups || (std::ranges::none_of(x_link.topics(), is_awaited) &&
+                                    (x_delay.empty() || missing().groups.empty()))) {
+        return "";
+    }
+    return fmt::format("the positions of groups and queues are not all stored yet{}{}",
+                       x_delay.empty() ? "" : ": ", x_delay);
 }
 
 Job<> OffsetCopy::copy_settings(Round& round) {
@@ -258,6 +338,7 @@ Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
             state != kafka::GroupState::dead) {
             round.found.active_groups.push_back(group.group_id);
         }
+        round.is_stored[group.group_id] = value_or(x_is_stored, group.group_id, false);
         round.unfetched.emplace_back(broker, group.group_id);
     }
     co_return {};
@@ -273,7 +354,8 @@ void OffsetCopy::note_topics(Round& round) const {
         const TopicFacts facts = x_link.controls.reports.facts_of(topic.name, *topic.record);
         const kafka::Uuid& own_id = x_link.controls.services.metadata.topic(topic.name)->id;
         Round::Topic& noted = round.topics[topic.name];
-        noted = {x_link.at_source(topic)->id, own_id, topic.record, facts.lowest_epoch};
+        noted = {x_link.at_source(topic)->id, own_id, topic.record, facts.lowest_epoch,
+                 facts.partitions.size()};
         for (const PartitionFacts& partition : facts.partitions) {
             noted.is_written |= partition.is_written;
             if (partition.report != nullptr && partition.report->source_end_offset >= 0 &&
@@ -292,8 +374,9 @@ Job<> OffsetCopy::fetch_groups(Round& round) {
         const auto [broker, id] = round.unfetched.front();
         round.unfetched.pop_front();
         const auto offsets = co_await fetch_group(round, broker, id);
-        round.note(
-            about_group(id, offsets ? take_offsets(round, id, *offsets) : fail(offsets.error())));
+        const Status taken = offsets ? take_offsets(round, id, *offsets) : fail(offsets.error());
+        round.note(about_group(id, taken));
+        round.is_stored[id] |= taken.has_value();
         // Each of the other groups of a broker that does not answer would take as long.
         if (!offsets && offsets.error().code == Errc::timed_out) {
             std::erase_if(round.unfetched,
@@ -442,9 +525,12 @@ Job<> OffsetCopy::commit(Round& round) {
     std::vector<std::pair<std::int32_t, std::vector<Group>>> requests;
     std::map<std::int32_t, std::vector<Group>> by_broker;
     for (Group& group : round.groups) {
-        std::erase_if(group.offsets, [&](const auto& offset) {
+        const std::size_t dropped = std::erase_if(group.offsets, [&](const auto& offset) {
             return round.end_of(offset.topic, offset.partition) == nullptr;
         });
+        if (dropped > 0 && !value_or(x_is_stored, group.group_id, false)) {
+            round.note_unstored(group.group_id);
+        }
         const kafka::TopicPartition home = services.groups.partition_of(group.group_id);
         const auto* partition = services.metadata.partition(home.topic, home.partition.value());
         const std::int32_t broker = partition == nullptr ? -1 : partition->leader;
@@ -461,23 +547,32 @@ Job<> OffsetCopy::commit(Round& round) {
 }
 
 Job<> OffsetCopy::send(Round& round, std::int32_t broker, const std::vector<Group>& groups) {
+    const auto lose = [&](const std::vector<Group>& lost, Status why = {}) {
+        std::ranges::for_each(lost, [&](const Group& one) { round.note_unstored(one.group_id); });
+        return why;
+    };
     kafka::Client* client = broker < 0 ? nullptr : x_link.controls.brokers.find(broker);
     if (client == nullptr) {
-        co_return about_group(groups.front().group_id,
-                              fail(Errc::busy, "it has no coordinator here yet"));
+        co_return lose(groups, about_group(groups.front().group_id,
+                                           fail(Errc::busy, "it has no coordinator here yet")));
     }
     kafka::CommitLinkOffsetsRequest request;
     for (const Group& group : groups) {
         (round.queues.contains(group.group_id) ? request.share_groups : request.groups)
             .push_back(group);
     }
-    const auto got = CO_TRY(co_await send_offsets(*client, request));
-    CO_TRY(check_code(got.error_code));
+    const auto answer = co_await send_offsets(*client, request);
+    if (const Status sent = answer ? check_code(answer->error_code) : fail(answer.error()); !sent) {
+        co_return lose(groups, sent);
+    }
+    const auto& got = *answer;
     if (!request.share_groups.empty() && !got.knows_share_groups) {
+        (void)lose(request.share_groups);
         say_of_group(
             round.found.conflicts, request.share_groups.front().group_id,
             "it is a share group; upgrade all brokers here and enable share.version, or take it out of --groups");
     }
+    std::ranges::for_each(got.groups, [&](const auto& one) { round.note_unstored(one.group_id); });
     std::ranges::for_each(got.positions, [&](const auto& one) { round.note_difference(one); });
     Status status;
     for (const auto& refused : got.groups) {
@@ -487,6 +582,7 @@ Job<> OffsetCopy::send(Round& round, std::int32_t broker, const std::vector<Grou
                 "it has members here and has moved at the source; stop its consumers here until the promotion is done");
         } else {
             status = about_group(refused.group_id, check_code(refused.error_code));
+            round.note_delay(status);
         }
     }
     co_return status;

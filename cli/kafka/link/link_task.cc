@@ -44,7 +44,7 @@ constexpr std::array kLinkOptions{
            "How long the source must stand still before a promotion completes; default: 3000."},
     Option{"partitions", "", "With status: show every partition."},
     Option{"json", "", "With status: print JSON, in which null means unknown."},
-    Option{"wait", "", "With status: wait until the lag is zero."},
+    Option{"wait", "", "With status: wait for all records and positions."},
     Option{"timeout", "seconds",
            "With promote, failover, detach and status --wait: stop waiting after this time, and "
            "exit with status 1. The brokers go on."},

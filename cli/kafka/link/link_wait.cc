@@ -40,9 +40,13 @@ WaitVerdict no_lag_of(const LinkView& link) {
         find_by(link.problems, has_all ? "topics" : "brokers", &LinkView::Problem::kind);
     // The lag of the link is unknown while a topic or a partition of the source is on its way here.
     if (has_all && link.lag_records == 0) {
-        return hindrance == nullptr
-                   ? WaitVerdict()
-                   : WaitVerdict{WaitVerdict::stuck, unicode::visible(hindrance->message)};
+        if (hindrance != nullptr) {
+            return {WaitVerdict::stuck, unicode::visible(hindrance->message)};
+        }
+        const auto* const awaited = find_by(link.problems, "positions", &LinkView::Problem::kind);
+        return awaited == nullptr ? WaitVerdict()
+                                  : WaitVerdict{WaitVerdict::waiting,
+                                                name + ": " + unicode::visible(awaited->message)};
     }
     return {WaitVerdict::waiting,
             fmt::format("{}: {}{}", name, lag_text(link),

@@ -23,7 +23,7 @@ from harness.zk_servers import SKIPPED
 checks = Checks("link_positions")
 PLACE, GROUP_RESOURCE, LOCK = "t-0", 32, "share.record.lock.duration.ms"
 RESET, ISOLATION, CLUSTER_AUTHORIZATION_FAILED = "share.auto.offset.reset", "share.isolation.level", 31
-POLICY_VIOLATION = 44
+GROUP_AUTHORIZATION_FAILED, POLICY_VIOLATION = 30, 44
 
 
 class Sites:
@@ -193,6 +193,41 @@ def groups_that_cannot_follow(sites):
         checks.check(f"the check warns: {line}", line in found, found)
 
 
+def failover_after_the_wait(sites):
+    east, west, link = sites.begin()
+    set_start(east, 4)
+    east.commit("g", PLACE, 6)
+    follow(link)
+    east.kill()
+    checks.check("a failover after the wait misses no position", "without a position" not in link.run("failover"), link.printed)
+    checks.equal("the wait has covered groups and queues", (west.committed("g"), start_of(west)), ({PLACE: 6}, [4]))
+
+
+def positions_without_a_coordinator(sites):
+    east, _, link = sites.begin(west=sites.site("west", 1, ["offsets.topic.replication.factor=3"]))
+    set_start(east, 4)
+    east.commit("g", PLACE, 6)
+    link.create(".*", "--groups", ".*")
+    link.await_status("no coordinator here yet")
+    waited = link.run("status", "--wait", "--timeout", "2", status=1)
+    checks.check("the wait says what it lacks", "not all stored yet: cannot commit" in waited, waited)
+    east.kill()
+    link.wait(lambda: "Problem (source)" in link.run("status"), "the source is missed")
+    output = link.run("failover")
+    for line in "no round of positions has completed for t", "were not stored: g, q;":
+        checks.check(f"the failover warns: {line}", line in output, output)
+
+
+def refused_positions(sites):
+    east, _, link = sites.begin()
+    east.commit("g", PLACE, 6)
+    proxy = sites.stack.enter_context(KafkaProxy(east.brokers[0].port))
+    proxy.edits = {"OffsetFetch": lambda got: got.update(error_code=GROUP_AUTHORIZATION_FAILED)}
+    link.create("t", "--groups", ".*", through=proxy.address)
+    checks.check("a refused group is shown, and holds no wait up", "group g" in link.run("status", "--wait"), link.printed)
+    checks.check("the failover names it", "were not stored: g;" in link.run("failover"), link.printed)
+
+
 def from_kafka(sites):
     queue_moves(sites, kraft_site(sites.stack, kafka_4_jars(), sites.folder / "kafka", settings=WITH_FEATURES).start())
 
@@ -301,6 +336,7 @@ def reset_with_state_down(sites):
     fill(west, 15)
     refusal = set_start(west, 22, expect={POLICY_VIOLATION})
     checks.check("a reset that the lowering would undo is refused", "has yet to lower" in str(refusal), refusal)
+    checks.check("the check shows what is owed", "may skip new records" in link.run("check"))
     west.start()
     check_late_lowering(west, link, 10)
     set_start(west, 22)
@@ -435,6 +471,7 @@ def main(binaries, *names):
     usual = [no_added_record, queue_moves, unstarted_queue, cut_lowers_all, three_ways,
              source_goes_back, broker_down, too_few_replicas, large_copy_back,
              settings_go_back, settings_after_a_failover, groups_that_cannot_follow,
+             failover_after_the_wait, positions_without_a_coordinator, refused_positions,
              shortened_mirror, finished_beyond_the_end, queue_state_down, consumed_with_state_down, fetch_before_the_lowering,
              reset_and_never_loaded, reset_with_state_down]
     for case in [globals()[name] for name in names] or usual:

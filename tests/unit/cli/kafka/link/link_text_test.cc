@@ -93,6 +93,8 @@ TEST_CASE("Only a lag that is known to be zero ends the waiting for it") {
     REQUIRE(kind() == WaitVerdict::stuck);
     link.problems = {{"acls", "refused"}};
     REQUIRE(kind() == WaitVerdict::done);
+    link.problems = {{"positions", "not stored yet"}};
+    REQUIRE(kind() == WaitVerdict::waiting);
     link.problems = {{"source", "no answer"}};
     REQUIRE(kind() == WaitVerdict::waiting);
     link.state = GENERATE("paused", "stopped");
