@@ -47,11 +47,25 @@ def copied_offsets(aged, link):
             for group, offsets in aged.ledger.offsets.items()}
 
 
+def first_unfinished(ledger, group):
+    return {place: min(ledger.unfinished(group, place), default=ledger.end(place)) for place in ledger.accepted[group]}
+
+
+def queue_starts(site, group):
+    found = site.router.call(("group", group), "DescribeShareGroupOffsets", 1, groups=[dict(group_id=group, topics=None)])
+    return {place_of(topic["topic_name"], each["partition_index"]): each["start_offset"]
+            for topic in found["groups"][0]["topics"] for each in topic["partitions"]}
+
+
 def successor(aged, nodes, link):
-    """The second cluster with the ledger of the first, without what a link does not copy: passwords, broker settings and queues."""
+    """The second cluster with the ledger of the first, without what a link does not copy: passwords, broker settings, and the
+    records that a queue has finished after its first unfinished one."""
     ledger, found = copy.deepcopy(aged.ledger), link.target.topics()
     ledger.cluster_id = link.target.cluster_id()
-    ledger.passwords, ledger.broker_settings, ledger.accepted, ledger.unanswered = {}, {}, {}, {}
+    ledger.passwords, ledger.broker_settings = {}, {}
+    for group, accepted in ledger.accepted.items():
+        for place, start in first_unfinished(ledger, group).items():
+            accepted[place] = [offset for offset in accepted[place] if offset < start]
     for name, topic in ledger.topics.items():
         settings = link.target.settings(name, TOPIC_SOURCE)
         wanted = {key: value for key, value in topic["settings"].items() if key != "min.insync.replicas"}
@@ -99,6 +113,8 @@ def failover(binaries):
         ledger.offsets = copied_offsets(aged, link)
         for group, offsets in ledger.offsets.items():
             link.await_offsets(group, offsets)
+        for group in ledger.accepted:
+            link.wait(lambda group=group: queue_starts(target, group) == first_unfinished(ledger, group), f"{group} is copied")
         for broker in aged.nodes.brokers:
             broker.kill()
         link.run("failover")
