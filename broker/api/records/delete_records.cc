@@ -144,6 +144,15 @@ class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
 
 void handle_delete_records(Services& services, DeleteRecordsRequest request,
                            Call<DeleteRecordsRequest> call) {
+    // A backup has read the starts already. Its cut could lack this deletion, and have what follows it.
+    if (replica::Hold& hold = services.replicas.hold(); hold.is_on()) {
+        call.hold_requests(true);
+        hold.defer([&services, request = std::move(request), call] {
+            handle_delete_records(services, request, call);
+            call.hold_requests(false);
+        });
+        return;
+    }
     const std::chrono::milliseconds timeout(std::max(request.timeout_ms, 0));
     std::make_shared<DeleteRecords>(services, std::move(call), timeout)->start(request);
 }

@@ -119,6 +119,17 @@ TEST_CASE("DeleteRecords waits for the followers (KIP-107)") {
     }
 }
 
+TEST_CASE("DeleteRecords moves no start while a backup holds the positions") {
+    World world;
+    world.set_live({kLoneBrokerId});
+    world.replicas->hold().begin();
+    const auto request = world.delete_before(6);
+    REQUIRE(!world.outcome_after(100ms, *request));
+    REQUIRE(world.partition().log().log_start_offset() == 0);
+    world.replicas->hold().release();
+    REQUIRE(world.outcome_after(100ms, *request) == Outcome{ErrorCode::none, 6});
+}
+
 TEST_CASE("DeleteRecords at offset -1 waits for the high watermark of its arrival") {
     World world;
     const auto request = world.delete_before(-1);
