@@ -30,6 +30,10 @@ std::optional<std::int64_t> millis_in(const Znodes::Node& node, std::size_t plac
     return millis >= 0 && millis < kYear10000 ? millis : std::nullopt;
 }
 
+std::int64_t wall_lead_ms(const runtime::Loop& loop) {
+    return loop.wall_now().millis - to_millis(loop.now().since_start);
+}
+
 }  // namespace
 
 ClockWatch::ClockWatch(runtime::Loop& loop, Znodes znodes, events::Sink events)
@@ -95,12 +99,15 @@ jobs::Job<> ClockWatch::compare() {
     }
     // A broker may share a wrong clock with the coordinators, so those that are behind it say so.
     // Only a broker with doubts of its own listens, or one slow clock would fill all disks.
+    // It stops listening when its clock is back where it was last trusted.
     WallTime heard{after->stat.mtime};
     const Znodes::Node dissent = CO_TRY(co_await x_znodes.get(std::string(kDissentPath)));
+    const bool is_back =
+        x_trusted_lead_ms && std::abs(wall_lead_ms(x_loop) - *x_trusted_lead_ms) < kDissentMs;
     if (const WallTime own = x_loop.wall_now(); own.millis < heard.millis - kDissentMs) {
         (void)co_await x_znodes.write(
             put(kDissentPath, dissent, to_bytes(std::to_string(own.millis))));
-    } else if (x_is_doubted && !x_loop.clock_doubt().empty() && millis_in(dissent) &&
+    } else if (x_is_doubted && !is_back && !x_loop.clock_doubt().empty() && millis_in(dissent) &&
                std::abs(heard.millis - dissent->stat.mtime) < kDissentMs) {
         heard.millis -= dissent->stat.mtime - *millis_in(dissent);
     }
@@ -129,6 +136,9 @@ jobs::Job<> ClockWatch::write(const Znodes::Node& node) {
 void ClockWatch::review() {
     x_loop.clock_verdict().review(x_loop.wall_now(), x_loop.now());
     const std::string doubt = x_loop.clock_doubt();
+    if (doubt.empty()) {
+        x_trusted_lead_ms = wall_lead_ms(x_loop);
+    }
     if (std::exchange(x_is_doubted, !doubt.empty()) == !doubt.empty()) {
         return;
     }

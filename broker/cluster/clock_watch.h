@@ -30,6 +30,8 @@ class ClockWatch {
     std::optional<Instant> x_compared_at;  // also in vain
     bool x_has_stored_time = false;        // the last comparison has ended without doubt
     bool x_is_doubted = false;             // as the last event has said
+    // How far the wall clock was ahead of the monotonic one when it was last beyond doubt.
+    std::optional<std::int64_t> x_trusted_lead_ms;
     jobs::Jobs x_comparison;
     runtime::Life x_life;
 };

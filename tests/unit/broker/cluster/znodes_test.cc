@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/cluster/clock_watch.h"
 #include "broker/cluster/config_writer.h"
 #include "broker/cluster/watched_node.h"
 #include "broker/link/model/link_store.h"
@@ -29,8 +30,15 @@ Status pause_link(link::LinkRecords& links) {
     return {};
 }
 
+struct JumpingLoop : millrace::testing::ManualLoop {
+    std::int64_t right_ms() const { return ManualLoop::wall_now().millis; }
+    WallTime wall_now() const override { return {right_ms() + to_millis(error)}; }
+
+    Duration error{};
+};
+
 struct Coordinated {
-    millrace::testing::ManualLoop loop;
+    JumpingLoop loop;
     millrace::testing::ScriptedNetwork network{loop};
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
     zk::Client client{loop, network,
@@ -221,6 +229,45 @@ TEST_CASE_METHOD(Coordinated, "Znodes: the news of a change may end the job that
     on_change = [this] { running.clear(); };
     REQUIRE(failure_of(pause()) == Errc::timed_out);
     REQUIRE(links.value().at("east").is_paused);
+}
+
+TEST_CASE("A broker that was behind holds the expiry of another only while that one is wrong") {
+    Coordinated world;
+    Duration coordinators_error{};
+    world.before_write = [&] {
+        world.nodes["/cluster/millrace_clock"].stat.mtime =
+            world.loop.right_ms() + to_millis(coordinators_error);
+    };
+    const auto pass = [&](Duration time) {
+        for (; time > 0s; time -= 1s) {
+            world.loop.advance(1s);
+            world.serve();
+        }
+    };
+    ClockWatch watch(world.loop, world.znodes, {});
+    watch.attach(1);
+    pass(3s);
+    REQUIRE(world.loop.expiry_now());
+
+    zk::GetDataResponse& dissent = world.nodes["/cluster/millrace_clock_behind"];
+    dissent.data = to_bytes(std::to_string(world.loop.right_ms() - 2'400'000));
+    dissent.stat.mtime = world.loop.right_ms();
+    world.loop.error = 400s;
+    pass(12s);
+    REQUIRE_FALSE(world.loop.expiry_now());
+
+    SECTION("its clock is corrected") {
+        world.loop.error = {};
+        pass(12s);
+        REQUIRE(world.loop.expiry_now());
+    }
+    SECTION("the coordinators share its error, and somebody vouches for it") {
+        coordinators_error = world.loop.error;
+        dissent.stat.mtime = world.loop.wall_now().millis;
+        world.set("/cluster/millrace_clock", std::to_string(world.loop.wall_now().millis));
+        pass(12s);
+        REQUIRE_FALSE(world.loop.expiry_now());
+    }
 }
 
 }  // namespace millrace::broker::server::znodes_test
