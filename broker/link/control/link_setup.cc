@@ -56,6 +56,13 @@ std::string describe_samples(const std::vector<Attachment>& topics) {
                      summary_of(parts));
 }
 
+std::string describe_lost_schemas(const std::vector<Attachment>& topics) {
+    const Attachment* schemas = find_by(topics, kafka::kSchemasTopic, &Attachment::name);
+    return schemas == nullptr || describe_tails({*schemas}).empty()
+               ? ""
+               : "records here that use a schema which is set aside cannot be decoded; ";
+}
+
 std::string describe_unattached(const LinkContext& link) {
     std::vector<std::string> names;
     for (const MirrorTopic& topic : link.topics()) {
@@ -356,10 +363,7 @@ Status LinkSetup::judge_topics(Trial& trial) const {
     std::erase_if(choice.existing, [](const Attachment& topic) { return !topic.failure.empty(); });
     const std::string tails = describe_tails(choice.existing);
     std::string losses = tails.empty() ? "" : fmt::format("set aside {}; ", tails);
-    const Attachment* schemas = find_by(choice.existing, kafka::kSchemasTopic, &Attachment::name);
-    if (schemas != nullptr && !describe_tails({*schemas}).empty()) {
-        losses += "records here that use a schema which is set aside cannot be decoded; ";
-    }
+    losses += describe_lost_schemas(choice.existing);
     if (!heads.empty()) {
         const std::string old = "old records that the source no longer has: " + summary_of(heads);
         losses += fmt::format("{}delete {}; a link with --keep-log-start keeps them; ",

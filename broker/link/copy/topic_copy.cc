@@ -191,7 +191,10 @@ Job<> TopicCopy::attach_unasked(std::vector<Attachment> topics) {
         return x_link.settings.is_reverse && topic.is_reversal;
     };
     std::erase_if(topics, [&](const Attachment& topic) {
-        return !returns(topic) && topic.name != kafka::kSchemasTopic;
+        // The live topics of a link that has promoted the schemas must be able to register more.
+        const bool is_promoted = topic.before != nullptr && topic.before->link != x_link.name &&
+                                 topic.before->link != mirror::kDeletedLink;
+        return !returns(topic) && (topic.name != kafka::kSchemasTopic || is_promoted);
     });
     CO_TRY(co_await compare_topics(x_link, topics));
     std::erase_if(topics, [&](const Attachment& topic) {

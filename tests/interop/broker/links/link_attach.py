@@ -585,6 +585,19 @@ def schemas_of_another_link(rig):
     rig.checks.check("a cut says what it does to them", "cannot be decoded" in first.run("attach", "--topics", "_schemas", status=1))
 
 
+def empty_schemas_of_another_link(rig):
+    first = rig.new_link(source=rig.new_site().start())
+    second = rig.new_link("second", first.source, first.target)
+    for name in "t", "u", "_schemas":
+        first.source.create(name)
+    for link, topics in (first, "t"), (second, "u|v"):
+        link.create(topics)
+        link.run("status", "--wait")
+    first.run("promote")
+    await_round(second, "v")
+    rig.checks.check("they stay promoted", "_schemas" not in [topic["name"] for topic in second.describe()["topics"]])
+
+
 def schemas_after_a_trial(rig):
     link = copying(rig)
     update(link, "t")
@@ -717,7 +730,7 @@ PARTS = [trial_failover, unrelated_topics, restored_source, restored_first_site,
          restored_promotion, refilled_logs, inherited_compaction, diverged_trial, deleted_link, unnoticed_divergence,
          disturbed_update, one_other_batch, restored_coordinators, late_stop, unfinished_cut_over, tiered_start,
          promotion_without_schemas, promotion_before_schemas, schemas_of_live_topics, schemas_of_unattached_topics, replaced_and_deleted,
-         schemas_moved_first, schemas_of_another_link, hidden_schemas]
+         schemas_moved_first, schemas_of_another_link, hidden_schemas, empty_schemas_of_another_link]
 
 
 def main(binaries, kind, *chosen):
