@@ -20,7 +20,7 @@ constexpr Duration kAwaitedPollInterval = 20ms;
 constexpr Duration kPollIntervalWithoutLinks = 3600s;
 
 // What a failover of these topics has to say about positions, if anything.
-std::string note_of(OffsetCopy::Missing missing, const std::vector<std::string>& topics) {
+std::string note_of(StoredPositions::Missing missing, const std::vector<std::string>& topics) {
     constexpr std::size_t kGroupsNamedMax = 100;
     const auto concerned = to_set<std::string>(topics);
     std::erase_if(missing.topics, [&](const auto& name) { return !concerned.contains(name); });
@@ -168,7 +168,7 @@ OrderJob LinkControl::alter(kafka::AlterLinkRequest request, events::Asker by) {
     const bool is_setup = action == create || action == update || action == attach;
     const LinkRunner* ordered = is_setup ? nullptr : CO_TRY(runner_of(request.name));
     const auto missing = action == failover || action == detach ? ordered->missing_positions()
-                                                                : OffsetCopy::Missing();
+                                                                : StoredPositions::Missing();
     auto outcome =
         co_await (is_setup ? x_setup.run(request, by) : carry_out(*ordered, request, by));
     if (const std::string note = outcome ? note_of(missing, outcome->topics) : ""; !note.empty()) {

@@ -202,8 +202,9 @@ void LinkRunner::take_sample() {
     }
 }
 
-OffsetCopy::Missing LinkRunner::missing_positions() const {
-    return x_work != nullptr ? x_work->offsets().missing() : OffsetCopy(x_link).missing();
+StoredPositions::Missing LinkRunner::missing_positions() const {
+    return x_work != nullptr ? x_work->offsets().stored().missing()
+                             : StoredPositions(x_link).missing();
 }
 
 std::string LinkRunner::owed_limits() const {
@@ -222,7 +223,7 @@ std::vector<LinkStatus::Problem> LinkRunner::problems() const {
         for (std::string& problem : x_link.controls.reports.problems_of(x_link.name)) {
             all.push_back({"brokers", std::move(problem)});
         }
-        if (std::string awaited = x_work->offsets().awaited(); !awaited.empty()) {
+        if (std::string awaited = x_work->offsets().stored().awaited(); !awaited.empty()) {
             all.push_back({"positions", std::move(awaited)});
         }
     }

@@ -25,7 +25,7 @@ class LinkRunner {
     std::string refused_topics(bool is_whole) const {
         return x_work == nullptr ? "" : x_work->topics().refused(is_whole);
     }
-    OffsetCopy::Missing missing_positions() const;
+    StoredPositions::Missing missing_positions() const;
     // Empty unless a cut-over has left positions that must still be lowered.
     std::string owed_limits() const;
     const LinkContext& context() const { return x_link; }

@@ -242,56 +242,12 @@ Job<OffsetCopy::Found> OffsetCopy::run(bool is_final) {
 }
 
 void OffsetCopy::remember(Round& round) {
-    if (!round.is_listed) {
-        round.is_stored.merge(x_is_stored);
-    }
-    x_is_stored = std::move(round.is_stored);
-    x_was_listed |= round.is_listed;
-    x_delay = round.delay;
-    std::erase_if(x_covered,
-                  [this](const auto& one) { return !x_link.controls.records.contains(one.first); });
+    x_stored.take_round(std::move(round.is_stored), round.is_listed, round.delay);
     for (const auto& [name, topic] : round.topics) {
-        if (x_delay.empty() && topic.ends.size() == topic.partition_count) {
-            x_covered[name] = {topic.own_id, topic.record->epoch_floor, topic.partition_count};
+        if (round.delay.empty() && topic.ends.size() == topic.partition_count) {
+            x_stored.cover(name, {topic.own_id, topic.record->epoch_floor, topic.partition_count});
         }
     }
-}
-
-bool OffsetCopy::is_covered(const MirrorTopic& topic) const {
-    const auto* own = x_link.controls.services.metadata.topic(topic.name);
-    return optional_value(x_covered, topic.name) ==
-           Shape(own->id, topic.record->epoch_floor, own->partitions.size());
-}
-
-OffsetCopy::Missing OffsetCopy::missing() const {
-    Missing missing;
-    if (!x_link.settings.groups || !x_link.has_fetching_topics()) {
-        return missing;
-    }
-    for (const MirrorTopic& topic : x_link.topics()) {
-        if (topic.record->phase < mirror::Phase::stopping && !(x_was_listed && is_covered(topic))) {
-            missing.topics.push_back(topic.name);
-        }
-    }
-    for (const auto& [id, is_stored] : x_is_stored) {
-        if (!is_stored) {
-            missing.groups.push_back(fmt::format("{:.200}", id));
-        }
-    }
-    return missing;
-}
-
-std::string OffsetCopy::awaited() const {
-    const auto is_awaited = [this](const MirrorTopic& topic) {
-        return topic.record->fetches() && !is_covered(topic) &&
-               !x_link.facts_of(topic).first_stop(*topic.record);
-    };
-    if (!x_link.settings.groups || (std::ranges::none_of(x_link.topics(), is_awaited) &&
-                                    (x_delay.empty() || missing().groups.empty()))) {
-        return "";
-    }
-    return fmt::format("the positions of groups and queues are not all stored yet{}{}",
-                       x_delay.empty() ? "" : ": ", x_delay);
 }
 
 Job<> OffsetCopy::copy_settings(Round& round) {
@@ -338,7 +294,7 @@ Job<> OffsetCopy::list_groups(Round& round, kafka::BrokerId broker) {
             state != kafka::GroupState::dead) {
             round.found.active_groups.push_back(group.group_id);
         }
-        round.is_stored[group.group_id] = value_or(x_is_stored, group.group_id, false);
+        round.is_stored[group.group_id] = x_stored.has(group.group_id);
         round.unfetched.emplace_back(broker, group.group_id);
     }
     co_return {};
@@ -528,7 +484,7 @@ Job<> OffsetCopy::commit(Round& round) {
         const std::size_t dropped = std::erase_if(group.offsets, [&](const auto& offset) {
             return round.end_of(offset.topic, offset.partition) == nullptr;
         });
-        if (dropped > 0 && !value_or(x_is_stored, group.group_id, false)) {
+        if (dropped > 0 && !x_stored.has(group.group_id)) {
             round.note_unstored(group.group_id);
         }
         const kafka::TopicPartition home = services.groups.partition_of(group.group_id);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/link/copy/link_context.h"
+#include "broker/link/copy/stored_positions.h"
 #include "lib/kafka/admin/groups.h"
 
 namespace millrace::broker::link {
@@ -24,12 +25,6 @@ class OffsetCopy {
         Duration idle_time = {};  // for so long the round has asked the source nothing
     };
 
-    // What is known to be missing. The rounds of an earlier controller do not count.
-    struct Missing {
-        std::vector<std::string> topics = {};  // no round has completed for them
-        std::vector<std::string> groups = {};
-    };
-
     explicit OffsetCopy(const LinkContext& link) : x_link(link) {}
 
     // The last round of a promotion takes only the topics that are being promoted, and fails while
@@ -38,17 +33,11 @@ class OffsetCopy {
     Job<Found> run(bool is_final);
     const Found& last() const { return x_last; }  // of the rounds that are not final
     bool misses_unstarted_groups() const { return x_denied_until.has_value(); }
-    Missing missing() const;
-    // Says which positions later rounds will bring, and is empty if there are none. What only a
-    // person can remedy, such as a refusal or a stop, is left to the other problems.
-    std::string awaited() const;
+    const StoredPositions& stored() const { return x_stored; }
 
  private:
     struct Round;
     using Group = kafka::CommitLinkOffsetsRequest::Group;
-
-    // A topic's id, floor of epochs and number of partitions. With others it needs a new round.
-    using Shape = std::tuple<kafka::Uuid, std::int32_t, std::size_t>;
 
     static constexpr std::size_t kRoundsMax = 4;
 
@@ -67,17 +56,13 @@ class OffsetCopy {
     Job<> commit(Round& round);
     Job<> send(Round& round, std::int32_t broker, const std::vector<Group>& groups);
     void remember(Round& round);
-    bool is_covered(const MirrorTopic& topic) const;
 
     const LinkContext& x_link;
     runtime::Loop& x_loop = x_link.controls.runtime.loop;
     jobs::Turns x_places{x_loop, kRoundsMax};  // of rounds that run or wait
     jobs::Turns x_running{x_loop, 1};
     Found x_last;
-    std::map<std::string, Shape> x_covered;   // the topics of rounds that left nothing to wait for
-    std::map<std::string, bool> x_is_stored;  // by group
-    bool x_was_listed = false;
-    std::string x_delay;  // the failure of the last round that may pass
+    StoredPositions x_stored{x_link};
     // The fingerprint of all positions in a partition, and when it was first read.
     std::map<kafka::TopicPartition, std::pair<std::uint64_t, Instant>> x_readings;
     std::optional<Instant> x_settings_due = Instant();  // absent if the source has none
