@@ -234,7 +234,7 @@ class CutSelector {
         return topic == cut.topics.end() || !topic->second->is_complete();
     }
 
-    // A deletion waits for a cut, but not while cuts fail.
+    // A deletion waits for a cut, but not while cuts keep failing.
     Job<> check_deletion_seen() {
         const auto next = std::ranges::upper_bound(x_found.cuts, x_latest);
         if (next == x_found.cuts.end()) {

@@ -102,8 +102,12 @@ void CutTaker::tell_waiters(std::size_t count) {
     x_answered_waiters = 0;
 }
 
+bool CutTaker::retries_soon() const {
+    return x_failures > 0 && x_failures <= kSoonRetriesMax;
+}
+
 void CutTaker::after_next_cut(std::function<void()> then) {
-    if (!x_problem.empty() || x_waiters.size() >= kCutWaitersMax) {
+    if ((!x_problem.empty() && !retries_soon()) || x_waiters.size() >= kCutWaitersMax) {
         then();
         return;
     }
@@ -123,27 +127,26 @@ void CutTaker::note_lost(const std::set<archive::ObjectId>& objects) {
 
 Job<> CutTaker::keep_cutting() {
     runtime::Loop& loop = x_context.broker.loop();
-    for (int failures = 0;;) {
+    for (;;) {
         const Instant began = loop.now();
         x_answered_waiters = x_waiters.size();
         x_askers_of_round = std::exchange(x_askers, {});
         const Status taken = co_await take_cut();
         tell_askers(taken);
         note_problem(x_problem, with_context("no cut was taken", taken), loop.now());
-        failures = taken && x_misses.count == 0 ? 0 : std::min(failures, kSoonRetriesMax) + 1;
-        if (taken && failures > kSoonRetriesMax) {
+        x_failures = taken && x_misses.count == 0 ? 0 : std::min(x_failures, kSoonRetriesMax) + 1;
+        if (taken && x_failures > kSoonRetriesMax) {
             log_limited(LogLevel::warning, "backup", loop.now(),
                         "the cuts miss {} partitions, such as {}", x_misses.count,
                         x_misses.causes.front());
         }
         const Duration interval = x_context.broker.settings().interval;
-        const bool retries = failures > 0 && failures <= kSoonRetriesMax;
-        // A partial cut may have missed the very topic that is about to be deleted.
-        if (!taken || !retries) {
+        // A failed or partial cut may have missed the very topic that is about to be deleted.
+        if (!retries_soon()) {
             tell_waiters(x_answered_waiters);
         }
         const Instant due = !x_askers.empty()    ? loop.now()
-                            : retries            ? loop.now() + std::min(interval, kSoonRetry)
+                            : retries_soon()     ? loop.now() + std::min(interval, kSoonRetry)
                             : !x_waiters.empty() ? loop.now()
                                                  : began + interval;
         CO_TRY(co_await x_wake.wait(std::max(due - loop.now(), Duration())));

@@ -42,6 +42,7 @@ class CutTaker {
     Job<> run_orders(archive::CutDraft& draft, Instant deadline);
     Job<> run_orders_of(archive::CutDraft& draft, std::int32_t broker, Instant deadline);
     bool needs_writing(const archive::Cut& cut, bool is_whole, std::int64_t time_ms) const;
+    bool retries_soon() const;
     void tell_waiters(std::size_t count);
     void tell_askers(const Status& taken);
     bool would_hide_whole_cut(const HeldInstant& instant) const;
@@ -57,6 +58,7 @@ class CutTaker {
     Shared<archive::Cut> x_state;  // null until the chain is open; it may be ahead of the last cut
     archive::Misses x_misses;
     std::int64_t x_whole_at_ms = -1;
+    int x_failures = 0;  // consecutive rounds without a whole cut
     std::string x_problem;
     std::string x_key_problem;
     Instant x_was_whole_at = x_context.broker.loop().now();
