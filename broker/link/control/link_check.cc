@@ -208,9 +208,8 @@ void check_partitions(const LinkContext& link, const std::vector<MirrorTopic>& t
 // A source leaves out the topics that the link may not describe, and refuses them only by name.
 Job<> check_hidden(const LinkContext& link, Findings& findings) {
     std::vector<std::string> hidden;
-    for (const MirrorTopic& topic : link.topics()) {
-        if (topic.record->phase < mirror::Phase::stopping && link.at_source(topic) == nullptr &&
-            !link.facts_of(topic).first_stop(*topic.record)) {
+    for (const MirrorTopic& topic : link.unmatched_topics()) {
+        if (!link.facts_of(topic).first_stop(*topic.record)) {
             hidden.push_back(topic.name);
         }
     }

@@ -65,10 +65,8 @@ std::string describe_lost_schemas(const std::vector<Attachment>& topics) {
 
 std::string describe_unattached(const LinkContext& link) {
     std::vector<std::string> names;
-    for (const MirrorTopic& topic : link.topics()) {
-        if (topic.record->phase < mirror::Phase::stopping && link.at_source(topic) == nullptr) {
-            names.push_back(topic.name);
-        }
+    for (const MirrorTopic& topic : link.unmatched_topics()) {
+        names.push_back(topic.name);
     }
     return names.empty() ? ""
                          : fmt::format(

@@ -22,6 +22,14 @@ const mirror::SourceMetadata::Topic* LinkContext::at_source(const MirrorTopic& t
     return metadata ? metadata->topic(topic.name, topic.record->source_topic_id) : nullptr;
 }
 
+std::vector<MirrorTopic> LinkContext::unmatched_topics() const {
+    std::vector<MirrorTopic> found = topics();
+    std::erase_if(found, [this](const MirrorTopic& topic) {
+        return topic.record->phase >= mirror::Phase::stopping || at_source(topic) != nullptr;
+    });
+    return found;
+}
+
 bool LinkContext::has_fetching_topics() const {
     return std::ranges::any_of(topics(),
                                [](const MirrorTopic& topic) { return topic.record->fetches(); });

@@ -73,6 +73,8 @@ struct LinkContext {
     TopicFacts facts_of(const MirrorTopic& topic) const;
     // Null unless the source was last seen with this very topic.
     const mirror::SourceMetadata::Topic* at_source(const MirrorTopic& topic) const;
+    // The mirrors that are not cut over, and for which the source shows no topic.
+    std::vector<MirrorTopic> unmatched_topics() const;
     events::Asker asker() const { return controls.znodes.with_fence({"link " + name}); }
 
     template <class T>
