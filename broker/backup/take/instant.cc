@@ -37,11 +37,27 @@ std::ptrdiff_t count_answered(const Bodies& bodies) {
                                  [](const auto& entry) { return entry.second.has_value(); });
 }
 
+// The cached settings keep the mark of a restore for a while after clients may write to the topic.
+bool is_being_restored(const ControlContext& context, const std::string& name,
+                       const kafka::Uuid& id) {
+    const std::string mark =
+        value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),
+                 std::string(settings::kRestoreSetting), "");
+    const auto has_copied_it = [&](const kafka::RestoreOrder& order) {
+        const RestoreState state = state_of(order);
+        return (is_whole(order) ? mark == std::to_string(order.epoch_floor)
+                                : order.new_topic_id == id) &&
+               (state == RestoreState::opening || state == RestoreState::unconfirmed ||
+                state == RestoreState::done);
+    };
+    return !mark.empty() && std::ranges::none_of(context.watch.value().restores, has_copied_it);
+}
+
 // A partition that is being moved has the old and the new replicas. Their brokers join `keys`.
-std::vector<archive::KnownTopic> known_topics(const api::Services& services,
+std::vector<archive::KnownTopic> known_topics(const ControlContext& context,
                                               archive::Fingerprints& keys) {
     std::vector<archive::KnownTopic> topics;
-    for (const auto& [name, cached] : services.metadata.topics()) {
+    for (const auto& [name, cached] : context.services.metadata.topics()) {
         if (cached.id.is_zero() || cached.partitions.empty()) {
             continue;
         }
@@ -58,8 +74,7 @@ std::vector<archive::KnownTopic> known_topics(const api::Services& services,
             topic.replica_count = static_cast<std::int16_t>(
                 std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
         }
-        topic.is_left_out = services.cluster.config_of(controller::paths::topic_entity(name))
-                                .contains(std::string(settings::kRestoreSetting));
+        topic.is_left_out = is_being_restored(context, name, cached.id);
     }
     return topics;
 }
@@ -100,7 +115,7 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
     Bodies released;
     for (const int limit_ms : kHoldLimitsMs) {
         order = {context.broker.loop().random().between(1, INT64_MAX / 2), limit_ms};
-        instant.topics = known_topics(context.services, instant.keys);
+        instant.topics = known_topics(context, instant.keys);
         brokers = CO_TRY(co_await ask_all(context, brokers, Work::hold, order));
         instant.time_ms = context.broker.now_ms();
         released = CO_TRY(co_await ask_all(context, brokers, Work::release, order));
@@ -110,8 +125,7 @@ Job<HeldInstant> hold_cluster(ControlContext& context) {
         CO_TRY(co_await jobs::after(context.broker.loop(), kHoldRetry));
     }
     const Bodies reports = CO_TRY(co_await ask_all(context, released, Work::report, order));
-    instant.topics =
-        merge_topics(std::move(instant.topics), known_topics(context.services, instant.keys));
+    instant.topics = merge_topics(std::move(instant.topics), known_topics(context, instant.keys));
     for (const auto& [id, body] : reports) {
         auto report = body ? message_in<kafka::PositionReport>(*body) : fail(body.error());
         instant.reports.emplace(
