@@ -75,33 +75,35 @@ void append_json(std::string& out, const OrderedJson& value, KeyOrder order) {
     out += value.is_object() ? '}' : ']';
 }
 
+// The size is counted first, because a schema has an escape every few bytes.
 void append_json_string(std::string& out, std::string_view text) {
-    constexpr std::string_view kEscaped = "\"\\\b\t\n\f\r";
-    constexpr std::string_view kLetters = "\"\\btnfr";
-    static constexpr auto kNeedsEscape = [] {
-        std::array<bool, 256> table{};
-        std::fill_n(table.begin(), 0x20, true);
-        table['"'] = table['\\'] = true;
+    // The letter that follows the backslash, or 0 for a byte that needs no escape.
+    static constexpr auto kLetters = [] {
+        constexpr std::string_view kShort = "\"\\\b\t\n\f\r";
+        std::array<char, 256> table{};
+        std::fill_n(table.begin(), 0x20, 'u');
+        for (std::size_t at = 0; at < kShort.size(); ++at) {
+            table[static_cast<unsigned char>(kShort[at])] = "\"\\btnfr"[at];
+        }
         return table;
     }();
-    out += '"';
-    while (true) {
-        const auto* const stop =
-            std::find_if(text.begin(), text.end(), [](unsigned char c) { return kNeedsEscape[c]; });
-        out += std::string_view(text.begin(), stop);
-        if (stop == text.end()) {
-            break;
-        }
-        const char c = *stop;
-        text = {stop + 1, text.end()};
-        if (const std::size_t at = kEscaped.find(c); at != std::string_view::npos) {
-            out += '\\';
-            out += kLetters[at];
+    const auto letter_of = [](char c) { return kLetters[static_cast<unsigned char>(c)]; };
+    std::size_t size = text.size() + 2;
+    for (const char c : text) {
+        size += (letter_of(c) != 0 ? 1U : 0U) + (letter_of(c) == 'u' ? 4U : 0U);
+    }
+    out.resize(out.size() + size, '"');
+    char* to = out.data() + out.size() - size + 1;
+    for (const char c : text) {
+        if (const char letter = letter_of(c); letter == 0) {
+            *to++ = c;
+        } else if (letter == 'u') {
+            to = fmt::format_to(to, "\\u{:04X}", static_cast<int>(c));
         } else {
-            out += fmt::format("\\u{:04X}", static_cast<int>(c));
+            *to++ = '\\';
+            *to++ = letter;
         }
     }
-    out += '"';
 }
 
 }  // namespace millrace
