@@ -43,14 +43,19 @@ bool is_being_restored(const ControlContext& context, const std::string& name,
     const std::string mark =
         value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),
                  std::string(settings::kRestoreSetting), "");
-    const auto has_copied_it = [&](const kafka::RestoreOrder& order) {
-        const RestoreState state = state_of(order);
-        return (is_whole(order) ? mark == std::to_string(order.epoch_floor)
-                                : order.new_topic_id == id) &&
-               (state == RestoreState::opening || state == RestoreState::unconfirmed ||
-                state == RestoreState::done);
-    };
-    return !mark.empty() && std::ranges::none_of(context.watch.value().restores, has_copied_it);
+    if (mark.empty()) {
+        return false;
+    }
+    // The restore of one topic can have the same mark as an earlier one of the whole cluster.
+    const kafka::RestoreOrder* order =
+        find_by(context.watch.value().restores, id, &kafka::RestoreOrder::new_topic_id);
+    order = order != nullptr ? order : context.watch.last_whole();
+    if (order == nullptr || mark != std::to_string(order->epoch_floor)) {
+        return true;
+    }
+    const RestoreState state = state_of(*order);
+    return state != RestoreState::opening && state != RestoreState::unconfirmed &&
+           state != RestoreState::done;
 }
 
 // A partition that is being moved has the old and the new replicas. Their brokers join `keys`.
