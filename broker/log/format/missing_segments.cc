@@ -187,10 +187,7 @@ class CensusTaker {
         if (epochs && !epochs->entries().empty()) {
             x_start = std::max(x_start, epochs->entries().front().start_offset);
             // A crash may come between a deletion and the write of the epochs, so a list goes first.
-            const bool is_outdated = x_census.list && !x_list.sizes.contains(first);
-            const bool has_lost_both = !x_census.list && !orphans_in(0, first).empty();
-            is_start_known =
-                x_facts.was_closed || !x_census.has_list_file || is_outdated || has_lost_both;
+            is_start_known = x_facts.was_closed || !x_list.sizes.contains(first);
         }
         if (x_has_mark) {
             const auto mark = decode_tier_mark(TRY(read(kTierMarkFile)));

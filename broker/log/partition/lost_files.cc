@@ -36,26 +36,36 @@ SegmentList list_of(LogParts& log) {
     return list;
 }
 
-// A write in place needs no free block. If it fails, it is repeated on an empty file.
-Status write_list(LogParts& log, bool is_durable) {
-    const auto write = [folder = log.directory(), text = encode_segment_list(list_of(log)),
-                        is_durable](runtime::FileSystem& files) -> Status {
-        const auto file = TRY(
-            files.open(runtime::join_path(folder, kSegmentListFile), runtime::OpenMode::create));
-        Status written = file->write_at(0, as_bytes(text));
-        TRY(file->truncate(written ? text.size() : 0));
-        if (!written) {
-            written = file->write_at(0, as_bytes(text));
+// This needs no free block. If the write fails, it is repeated on an empty file.
+Status write_in_place(runtime::FileSystem& files, const std::string& folder, BytesView text,
+                      bool is_durable) {
+    const auto file =
+        TRY(files.open(runtime::join_path(folder, kSegmentListFile), runtime::OpenMode::create));
+    Status written = file->write_at(0, text);
+    TRY(file->truncate(written ? text.size() : 0));
+    if (!written) {
+        written = file->write_at(0, text);
+    }
+    if (is_durable) {
+        TRY(file->sync_data());
+        TRY(files.sync_directory(folder));
+    }
+    return written;
+}
+
+// The file is replaced, because a torn list would hide the loss of a compacted segment.
+Status write_list(LogParts& log, bool is_durable = true) {
+    return log.queue()->run([folder = log.directory(), text = encode_segment_list(list_of(log)),
+                             is_durable](runtime::FileSystem& files) {
+        const auto is_full = [](const Status& status) {
+            return !status && status.error().code == Errc::disk_full;
+        };
+        const std::string path = runtime::join_path(folder, kSegmentListFile);
+        Status written = is_durable ? files.replace_file(path, as_bytes(text)) : Status{};
+        if (!is_durable || is_full(written)) {
+            written = write_in_place(files, folder, as_bytes(text), is_durable);
         }
-        if (is_durable) {
-            TRY(file->sync_data());
-            TRY(files.sync_directory(folder));
-        }
-        return written;
-    };
-    return log.queue()->run([write](runtime::FileSystem& files) {
-        const Status written = write(files);  // a deletion must not wait for free space
-        return !written && written.error().code == Errc::disk_full ? Status{} : written;
+        return is_full(written) ? Status{} : written;  // a deletion must not wait for free space
     });
 }
 
@@ -95,7 +105,7 @@ Status note_lost_files(LogView& view) {
 Status save_segment_list(LogParts& log) {
     const std::size_t count = log.segments().all().size();
     if (count <= kSegmentsListedAtOnce || log.life().is_loading()) {
-        return write_list(log, false);
+        return write_list(log);
     }
     if (log.segments().exchange_list_due(true)) {
         return {};
@@ -103,7 +113,7 @@ Status save_segment_list(LogParts& log) {
     const auto save = log.while_alive([&log] {
         log.segments().exchange_list_due(false);
         if (log.life().is_working()) {
-            (void)write_list(log, false);
+            (void)write_list(log);
         }
     });
     log.queue()->after(log.while_alive([&log, save, count](const Status&) {
@@ -118,7 +128,7 @@ Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::It
         has_changed |= !first->second->is_unlisted();
         first->second->unlist();
     }
-    return has_changed ? write_list(log, true) : Status{};
+    return has_changed ? write_list(log) : Status{};
 }
 
 Status list_segment(LogParts& log, std::int64_t base_offset) {
@@ -126,7 +136,7 @@ Status list_segment(LogParts& log, std::int64_t base_offset) {
         return save_segment_list(log);
     }
     TRY(log.queue()->sync_folder());
-    return write_list(log, true);
+    return write_list(log);
 }
 
 Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hints,
@@ -208,13 +218,11 @@ void judge_gaps(PartitionLog& log) {
 }
 
 Status update_segment_list(LogParts& log, const SegmentCensus& census) {
-    if (!census.missing.empty() ||
-        (census.list && !census.list->sizes.contains(log.segments().begin()->first))) {
-        return write_list(log, true);  // the other evidence does not outlive a crash
-    }
     const bool needs_list = census.has_list_file || log.tier().is_marked() || log.tier().guess() ||
                             log.segments().all().size() > 1;
-    return needs_list && census.list != list_of(log) ? save_segment_list(log) : Status{};
+    // The first start after Kafka would otherwise sync twice for each log. A torn list counts as none.
+    const bool is_durable = census.list || !census.missing.empty();
+    return needs_list && census.list != list_of(log) ? write_list(log, is_durable) : Status{};
 }
 
 // A failure of the queued writes takes the log offline.
@@ -223,7 +231,7 @@ void watch_for_lost_files(LogParts& log) {
         if (!log.life().is_working()) {
             return;
         }
-        (void)write_list(log, true);  // nothing else may tell the next start what is lost
+        (void)write_list(log);  // nothing else may tell the next start what is lost
         if (const auto& id = log.topic_id()) {
             (void)log.queue()
                 ->adopt(std::string(kPartitionMetadataFile), 0)
