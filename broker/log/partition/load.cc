@@ -218,6 +218,10 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
     if (clean && !has_no_producers) {
         TRY(load_producers(log, view));
     }
+    if (const std::int64_t end = log.segments().end_offset();
+        log.producers().has_damage_from(end - kRecentOffsets)) {
+        log.producers().set_unloaded_end(end);  // a retry may repeat a batch that the damage hides
+    }
     log.producers().note_unread(last_unread);
     log.producers().forget_deleted_damage();
     log.producers().note_high_watermark();

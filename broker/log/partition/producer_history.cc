@@ -17,11 +17,14 @@ std::int64_t ProducerHistory::last_stable_offset() const {
 
 // Once the damage is deleted or truncated, no repair can come that would end the doubt.
 bool ProducerHistory::is_in_doubt() const {
-    const auto is_damaged = [](const auto& segment) {
-        return segment.second->damage().has_value();
-    };
     return x_state.last_unread() >= x_log.segments().start_offset() && x_state.has_transactions() &&
-           std::ranges::any_of(x_log.segments(), is_damaged);
+           has_damage_from(0);
+}
+
+bool ProducerHistory::has_damage_from(std::int64_t offset) const {
+    const SegmentSet& segments = x_log.segments();
+    return std::any_of(segments.floor(std::max(offset, segments.begin()->first)), segments.end(),
+                       [](const auto& segment) { return segment.second->damage().has_value(); });
 }
 
 std::optional<AbortedEntry> ProducerHistory::apply(const BatchHeader& header,
@@ -94,22 +97,24 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
         return true;
     }
     const auto headers = std::make_shared<std::vector<BatchHeader>>();
+    const bool is_partial = has_damage_from(end - kRecentOffsets);
     look_up(
         x_log, {.first_offset = end - kRecentOffsets, .last_offset = end - 1, .is_urgent = true},
         [headers, end](LogView& view) -> Status {
             *headers = TRY(read_recent_headers(view, end));
             return {};
         },
-        x_log.while_alive([this, headers](const Status& status) {
+        x_log.while_alive([this, headers, end, is_partial](const Status& status) {
             x_is_reloading = false;
             if (status) {
                 for (const BatchHeader& header : *headers) {
                     x_state.recall(header);
                 }
             }
-            // After these two errors the producer's next attempt reads again.
-            if (status ||
-                (status.error().code != Errc::busy && status.error().code != Errc::conflict)) {
+            // After these two errors, and until a repair, the producer's next attempt reads again.
+            if (!is_partial && !has_damage_from(end - kRecentOffsets) &&
+                (status ||
+                 (status.error().code != Errc::busy && status.error().code != Errc::conflict))) {
                 x_unloaded_end.reset();
             }
         }));

@@ -45,6 +45,8 @@ class ProducerHistory {
     // The state has transactions and was built across damage. Until the repair, the last stable
     // offset and the aborted transactions may be wrong.
     bool is_in_doubt() const;
+    // Whether the segment with this offset, or a later one, is known to be damaged.
+    bool has_damage_from(std::int64_t offset) const;
 
     // Notes an appended batch. Returns the transaction that it aborts, if any.
     std::optional<AbortedEntry> apply(const BatchHeader& header,

@@ -52,6 +52,11 @@ StateRebuild::StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, boo
     for (const auto& [producer_id, producer] : log.producers().state().producers()) {
         if (producer.transaction_first_offset) {
             x_open_in_log.insert(*producer.transaction_first_offset);
+        } else if (!producer.batches.empty() &&
+                   producer.batches.back().last_offset < log.segments().begin()->first) {
+            // No replay finds it, and the first snapshot may have gone with its segment.
+            x_producers.begin_epoch(log.producers().state().cut_over() * kCutOverStep);
+            x_producers.restore(producer);
         }
     }
     look_at(log);

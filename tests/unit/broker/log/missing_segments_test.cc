@@ -53,7 +53,7 @@ struct Replica : Disk {
                                &SegmentDamage::segment_base_offset);
         return bases;
     }
-    void repair_from(Replica& other) {
+    void repair_from(Replica& other, std::int64_t start = 0) {
         for (const std::int64_t base_offset : damaged()) {
             sync();
             log().repair(
@@ -64,7 +64,7 @@ struct Replica : Disk {
             settle();
         }
         REQUIRE(damaged().empty());
-        REQUIRE(read_all(*this, log(), 0) == read_all(other, other.log(), 0));
+        REQUIRE(read_all(*this, log(), start) == read_all(other, other.log(), start));
     }
 };
 
@@ -362,6 +362,66 @@ TEST_CASE("A torn list does not hide the segments before one that is known to be
     REQUIRE(own.files.remove(file_of(10)));
     own.start();
     REQUIRE(own.damaged() == Bases{0, 10});
+}
+
+TEST_CASE("A torn list does not hide a first segment that was removed with its indexes") {
+    Replica own;
+    own.end(false);
+    own.files.put(kList, {});
+    own.remove_segment(0);
+    own.start();
+    REQUIRE(own.damaged() == Bases{0});
+}
+
+TEST_CASE("The list has every closed segment after a loss of power") {
+    Replica own;
+    own.stop(false);
+    const auto list = decode_segment_list(to_text(own.files.contents(kList)));
+    REQUIRE((list && list->sizes.size() == 4));
+}
+
+TEST_CASE("A producer that repeats a batch of a missing segment waits for the repair") {
+    Replica own;
+    Replica other;
+    const auto batch = [](int sequence) { return make_batch({}, {5, 0, sequence}); };
+    for (Replica* replica : {&own, &other}) {
+        replica->fill(3);
+        for (int sequence = 0; sequence < 3; ++sequence) {  // the offsets 38 to 40
+            REQUIRE(append(replica->log(), batch(sequence), 5).ok());
+        }
+        replica->sync();
+    }
+    own.end(GENERATE(false, true));
+    own.remove_segment(30);
+    own.start();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        REQUIRE(append(own.log(), batch(0), 5).error == kafka::ErrorCode::request_timed_out);
+        own.settle();
+    }
+    own.repair_from(other);
+    (void)append(own.log(), batch(0), 5);
+    own.settle();
+    REQUIRE(append(own.log(), batch(0), 5).duplicate);
+}
+
+TEST_CASE("The repair of a first segment keeps the producers that only its snapshot knew") {
+    Replica own;
+    Replica other;
+    const Bytes batch = make_batch({}, {5, 0, 0});
+    for (Replica* replica : {&own, &other}) {
+        replica->assign(false, false);
+        REQUIRE(append(replica->log(), batch, 5).ok());
+        replica->fill(19);
+        REQUIRE(replica->log().advance_log_start_offset(40));
+        (void)replica->retain(replica->log());
+        replica->settle();
+    }
+    own.end(true);
+    own.remove_segment(40);
+    own.start();
+    REQUIRE(own.log().parts().producers().remove_snapshots([](std::int64_t) { return true; }));
+    own.repair_from(other, 40);
+    REQUIRE(append(own.log(), batch, 7).duplicate);
 }
 
 TEST_CASE("The last snapshot does not hide a missing tail in a directory with its old time") {
