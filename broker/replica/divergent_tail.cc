@@ -36,6 +36,16 @@ std::string stray_folder_of(const Partition& partition) {
 
 }  // namespace
 
+void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id,
+                       std::int32_t leader, std::int64_t new_end, std::int64_t old_end) {
+    // A former leader that wrote nothing only forgets its epoch.
+    if (new_end < old_end) {
+        sink.emit({kReplicaTruncated, events::of_partition(id), "the replica is truncated",
+                   fmt::format("offsets {} to {}", new_end, old_end - 1),
+                   fmt::format("its leader, broker {}, lacks these records", leader)});
+    }
+}
+
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then) {
     log::PartitionLog& log = partition.log();
@@ -48,11 +58,8 @@ void truncate_replica(Partition& partition, std::int64_t new_end, const events::
     log.truncate_to(
         new_end, [sink, id = partition.id(), leader = partition.leadership().leader, new_end,
                   end = log.log_end_offset(), then = std::move(then)](const Status& cut) {
-            // A former leader that wrote nothing only forgets its epoch.
-            if (cut && new_end < end) {
-                sink.emit({kReplicaTruncated, events::of_partition(id), "the replica is truncated",
-                           fmt::format("offsets {} to {}", new_end, end - 1),
-                           fmt::format("its leader, broker {}, lacks these records", leader)});
+            if (cut) {
+                report_truncation(sink, id, leader, new_end, end);
             }
             then(cut);
         });

@@ -15,6 +15,10 @@ namespace millrace::broker::replica {
 using ElectionInquiry =
     std::function<void(const kafka::TopicPartition&, std::function<void(const PastElections&)>)>;
 
+// Emits the event for a follower's log that has become shorter.
+void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id,
+                       std::int32_t leader, std::int64_t new_end, std::int64_t old_end);
+
 // Truncates a follower's log to an end that DivergentTail has permitted, and emits the event.
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then);

@@ -7,6 +7,7 @@
 #include "broker/log/format/batch_header.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/log/segment/survivors.h"
+#include "broker/replica/divergent_tail.h"
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 
@@ -231,6 +232,7 @@ void Repairs::probed(const Result<Bytes>& batches) {
     }
     hand_over();
     x_attempt->is_copying = true;
+    x_attempt->log_end = partition->log().log_end_offset();
     const std::weak_ptr<bool> alive = x_alive;
     const runtime::ThreadGroup threads = partition->log().threads().background;
     if (!x_lanes.contains(threads)) {
@@ -263,6 +265,12 @@ void Repairs::end(const Status& status) {
         log_info("replica", "{} is repaired with records of {}", attempt.damage.file,
                  attempt.source);
         x_replicas.count_repair();
+        // The repair also carries out a truncation that the damage has held up.
+        if (const Partition* partition = x_replicas.find(id.first)) {
+            report_truncation(x_replicas.surroundings().events, id.first,
+                              partition->leadership().leader, partition->log().log_end_offset(),
+                              attempt.log_end);
+        }
         // A coordinator that was elected meanwhile may have loaded records that the repair left out.
         if (Partition* partition = x_replicas.find(id.first);
             partition != nullptr && kafka::is_internal_topic(id.first.topic) &&

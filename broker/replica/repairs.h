@@ -48,6 +48,7 @@ class Repairs {
         std::string source;                     // such as "broker 2"
         std::unique_ptr<kafka::Client> client;  // null if the source is the bucket
         bool is_copying = false;
+        std::int64_t log_end = 0;  // when the copy began
     };
 
     void look();

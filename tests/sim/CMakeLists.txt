@@ -181,6 +181,9 @@ foreach(world transactions-v2 consumer-groups queues)
   add_test(NAME sim/${name}_long COMMAND sim_test --${world} --first 1001 --seeds 300)
   set_tests_properties(sim/${name}_long PROPERTIES TIMEOUT 3600)
 endforeach()
+# In this seed a repair carries out a truncation, which needs an event too.
+add_test(NAME sim/truncation_by_repair
+         COMMAND sim_test --brokers 3 --replicas 3 --accidents removed-segment,removed-directory --seed 566384367423)
 add_test(NAME sim/removals_negative_control COMMAND sim_test --storage unordered-deletion --expect-loss "without an order" --seeds 5)
 # More than a thousand losses of power.
 add_test(NAME sim/ensembles_long COMMAND sim_test --ensemble --first 1001 --seeds 300)
