@@ -287,7 +287,7 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
         if (verdict.error == ErrorCode::out_of_order_sequence_number &&
             log.producers().is_reloading(checked)) {
             return refuse_append(log, ErrorCode::request_timed_out,
-                                 "the producer's batches from before the restart are being read");
+                                 "the producer's earlier batches are being read or repaired");
         }
         if (verdict.error != ErrorCode::none) {
             return refuse_append(log, verdict.error, verdict.message);

@@ -36,36 +36,45 @@ SegmentList list_of(LogParts& log) {
     return list;
 }
 
+// What a power failure leaves of a new list.
+enum class Survival { any_bytes, old_or_new, only_new };
+
 // This needs no free block. If the write fails, it is repeated on an empty file.
-Status write_in_place(runtime::FileSystem& files, const std::string& folder, BytesView text,
-                      bool is_durable) {
-    const auto file =
-        TRY(files.open(runtime::join_path(folder, kSegmentListFile), runtime::OpenMode::create));
+Status write_in_place(runtime::FileSystem& files, const std::string& path, BytesView text,
+                      Survival survival) {
+    const auto file = TRY(files.open(path, runtime::OpenMode::create));
     Status written = file->write_at(0, text);
     TRY(file->truncate(written ? text.size() : 0));
     if (!written) {
         written = file->write_at(0, text);
     }
-    if (is_durable) {
-        TRY(file->sync_data());
-        TRY(files.sync_directory(folder));
-    }
+    TRY(survival == Survival::any_bytes ? Status{} : file->sync_data());
     return written;
 }
 
-// The file is replaced, because a torn list would hide the loss of a compacted segment.
-Status write_list(LogParts& log, bool is_durable = true) {
+Status write_and_rename(runtime::FileSystem& files, const std::string& path, BytesView text) {
+    const auto file = TRY(files.open(path + ".tmp", runtime::OpenMode::truncate));
+    TRY(file->write_at(0, text));
+    TRY(file->sync_data());
+    return files.rename(path + ".tmp", path);
+}
+
+// A torn list would hide the loss of a compacted segment.
+Status write_list(LogParts& log, Survival survival) {
     return log.queue()->run([folder = log.directory(), text = encode_segment_list(list_of(log)),
-                             is_durable](runtime::FileSystem& files) {
+                             survival](runtime::FileSystem& files) -> Status {
         const auto is_full = [](const Status& status) {
             return !status && status.error().code == Errc::disk_full;
         };
         const std::string path = runtime::join_path(folder, kSegmentListFile);
-        Status written = is_durable ? files.replace_file(path, as_bytes(text)) : Status{};
-        if (!is_durable || is_full(written)) {
-            written = write_in_place(files, folder, as_bytes(text), is_durable);
+        const bool is_atomic = survival != Survival::any_bytes;
+        Status written = is_atomic ? write_and_rename(files, path, as_bytes(text)) : Status{};
+        if (!is_atomic || is_full(written)) {
+            written = write_in_place(files, path, as_bytes(text), survival);
         }
-        return is_full(written) ? Status{} : written;  // a deletion must not wait for free space
+        TRY(is_full(written) ? Status{} : written);  // a deletion must not wait for free space
+        return survival == Survival::only_new ? as_failed_sync(files.sync_directory(folder))
+                                              : Status{};
     });
 }
 
@@ -105,7 +114,7 @@ Status note_lost_files(LogView& view) {
 Status save_segment_list(LogParts& log) {
     const std::size_t count = log.segments().all().size();
     if (count <= kSegmentsListedAtOnce || log.life().is_loading()) {
-        return write_list(log);
+        return write_list(log, Survival::old_or_new);
     }
     if (log.segments().exchange_list_due(true)) {
         return {};
@@ -113,7 +122,7 @@ Status save_segment_list(LogParts& log) {
     const auto save = log.while_alive([&log] {
         log.segments().exchange_list_due(false);
         if (log.life().is_working()) {
-            (void)write_list(log);
+            (void)write_list(log, Survival::old_or_new);
         }
     });
     log.queue()->after(log.while_alive([&log, save, count](const Status&) {
@@ -128,7 +137,7 @@ Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::It
         has_changed |= !first->second->is_unlisted();
         first->second->unlist();
     }
-    return has_changed ? write_list(log) : Status{};
+    return has_changed ? write_list(log, Survival::only_new) : Status{};
 }
 
 Status list_segment(LogParts& log, std::int64_t base_offset) {
@@ -136,7 +145,7 @@ Status list_segment(LogParts& log, std::int64_t base_offset) {
         return save_segment_list(log);
     }
     TRY(log.queue()->sync_folder());
-    return write_list(log);
+    return write_list(log, Survival::only_new);
 }
 
 Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hints,
@@ -220,9 +229,10 @@ void judge_gaps(PartitionLog& log) {
 Status update_segment_list(LogParts& log, const SegmentCensus& census) {
     const bool needs_list = census.has_list_file || log.tier().is_marked() || log.tier().guess() ||
                             log.segments().all().size() > 1;
-    // The first start after Kafka would otherwise sync twice for each log. A torn list counts as none.
-    const bool is_durable = census.list || !census.missing.empty();
-    return needs_list && census.list != list_of(log) ? write_list(log, is_durable) : Status{};
+    // The first start after Kafka would otherwise sync each log twice. A torn list counts as none.
+    const Survival survival =
+        census.list || !census.missing.empty() ? Survival::only_new : Survival::any_bytes;
+    return needs_list && census.list != list_of(log) ? write_list(log, survival) : Status{};
 }
 
 // A failure of the queued writes takes the log offline.
@@ -231,7 +241,8 @@ void watch_for_lost_files(LogParts& log) {
         if (!log.life().is_working()) {
             return;
         }
-        (void)write_list(log);  // nothing else may tell the next start what is lost
+        // Nothing else may tell the next start what is lost.
+        (void)write_list(log, Survival::only_new);
         if (const auto& id = log.topic_id()) {
             (void)log.queue()
                 ->adopt(std::string(kPartitionMetadataFile), 0)

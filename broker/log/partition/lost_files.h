@@ -6,8 +6,8 @@
 
 namespace millrace::broker::log {
 
-// Both queue a durable write of the list, which never waits for room. The first one follows a
-// change of the segments, and may be put off. The second one precedes their removal.
+// Both queue a write of the list, which never waits for room. The first one follows a change of
+// the segments, and a power failure may undo it. The second one precedes their removal, and is durable.
 Status save_segment_list(LogParts& log);
 Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last);
 // Saves the list for a segment that has joined the log. A start takes all offsets before the list

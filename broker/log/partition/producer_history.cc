@@ -89,30 +89,34 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
         return false;
     }
     const std::int64_t end = *x_unloaded_end;
-    const ProducerBatch& oldest = producer->second.batches.front();
-    if (oldest.last_offset >= end || batch.last_sequence() >= oldest.first_sequence()) {
+    // Damage can hide batches between those that are known.
+    const auto& known = producer->second.batches;
+    if (known.front().last_offset >= end ||
+        batch.last_sequence() >= known.back().first_sequence()) {
         return false;
     }
     if (std::exchange(x_is_reloading, true)) {
         return true;
     }
     const auto headers = std::make_shared<std::vector<BatchHeader>>();
-    const bool is_partial = has_damage_from(end - kRecentOffsets);
+    const bool was_damaged = has_damage_from(end - kRecentOffsets);
     look_up(
         x_log, {.first_offset = end - kRecentOffsets, .last_offset = end - 1, .is_urgent = true},
         [headers, end](LogView& view) -> Status {
             *headers = TRY(read_recent_headers(view, end));
             return {};
         },
-        x_log.while_alive([this, headers, end, is_partial](const Status& status) {
+        x_log.while_alive([this, headers, end, was_damaged](const Status& status) {
             x_is_reloading = false;
             if (status) {
                 for (const BatchHeader& header : *headers) {
                     x_state.recall(header);
                 }
             }
-            // After these two errors, and until a repair, the producer's next attempt reads again.
-            if (!is_partial && !has_damage_from(end - kRecentOffsets) &&
+            const bool awaits_repair = !x_log.life().is_only_replica() &&
+                                       (was_damaged || has_damage_from(end - kRecentOffsets));
+            // Until the repair, and after these two errors, the producer's next attempt reads again.
+            if (!awaits_repair &&
                 (status ||
                  (status.error().code != Errc::busy && status.error().code != Errc::conflict))) {
                 x_unloaded_end.reset();

@@ -375,6 +375,7 @@ TEST_CASE("A torn list does not hide a first segment that was removed with its i
 
 TEST_CASE("The list has every closed segment after a loss of power") {
     Replica own;
+    REQUIRE(own.files.sync_directory("/logs/t-0"));
     own.stop(false);
     const auto list = decode_segment_list(to_text(own.files.contents(kList)));
     REQUIRE((list && list->sizes.size() == 4));
@@ -385,23 +386,31 @@ TEST_CASE("A producer that repeats a batch of a missing segment waits for the re
     Replica other;
     const auto batch = [](int sequence) { return make_batch({}, {5, 0, sequence}); };
     for (Replica* replica : {&own, &other}) {
-        replica->fill(3);
-        for (int sequence = 0; sequence < 3; ++sequence) {  // the offsets 38 to 40
+        // The offsets are 39 to 41, and 50.
+        replica->fill(4);
+        for (int sequence = 0; sequence < 3; ++sequence) {
             REQUIRE(append(replica->log(), batch(sequence), 5).ok());
         }
+        replica->fill(8);
+        REQUIRE(append(replica->log(), batch(3), 7).ok());
         replica->sync();
     }
+    own.end(true);  // this stores the recovery point
+    own.start();
     own.end(GENERATE(false, true));
-    own.remove_segment(30);
+    own.remove_segment(40);
     own.start();
     for (int attempt = 0; attempt < 2; ++attempt) {
-        REQUIRE(append(own.log(), batch(0), 5).error == kafka::ErrorCode::request_timed_out);
+        REQUIRE(append(own.log(), batch(1), 7).error == kafka::ErrorCode::request_timed_out);
         own.settle();
     }
-    own.repair_from(other);
-    (void)append(own.log(), batch(0), 5);
+    const bool is_only_replica = GENERATE(false, true);
+    is_only_replica ? own.assign(false, true) : own.repair_from(other);
+    (void)append(own.log(), batch(1), 7);
     own.settle();
-    REQUIRE(append(own.log(), batch(0), 5).duplicate);
+    const AppendResult last = append(own.log(), batch(1), 7);
+    REQUIRE((is_only_replica ? last.error == kafka::ErrorCode::out_of_order_sequence_number
+                             : last.duplicate));
 }
 
 TEST_CASE("The repair of a first segment keeps the producers that only its snapshot knew") {
