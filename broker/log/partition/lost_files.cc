@@ -36,9 +36,6 @@ SegmentList list_of(LogParts& log) {
     return list;
 }
 
-// What a power failure leaves of a new list.
-enum class Survival { any_bytes, old_or_new, only_new };
-
 // This needs no free block. If the write fails, it is repeated on an empty file.
 Status write_in_place(runtime::FileSystem& files, const std::string& path, BytesView text,
                       Survival survival) {
@@ -111,10 +108,10 @@ Status note_lost_files(LogView& view) {
 }  // namespace
 
 // A long list waits for the queue and for a pause that grows with its cost.
-Status save_segment_list(LogParts& log) {
+Status save_segment_list(LogParts& log, Survival survival) {
     const std::size_t count = log.segments().all().size();
     if (count <= kSegmentsListedAtOnce || log.life().is_loading()) {
-        return write_list(log, Survival::old_or_new);
+        return write_list(log, survival);
     }
     if (log.segments().exchange_list_due(true)) {
         return {};
@@ -122,7 +119,7 @@ Status save_segment_list(LogParts& log) {
     const auto save = log.while_alive([&log] {
         log.segments().exchange_list_due(false);
         if (log.life().is_working()) {
-            (void)write_list(log, Survival::old_or_new);
+            (void)write_list(log, Survival::only_new);
         }
     });
     log.queue()->after(log.while_alive([&log, save, count](const Status&) {

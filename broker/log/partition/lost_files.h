@@ -6,9 +6,13 @@
 
 namespace millrace::broker::log {
 
+// What a power failure leaves of a new list. One that is older than the cleaner's checkpoint makes
+// a missing segment pass for the compaction of another broker.
+enum class Survival { any_bytes, old_or_new, only_new };
+
 // Both queue a write of the list, which never waits for room. The first one follows a change of
-// the segments, and a power failure may undo it. The second one precedes their removal, and is durable.
-Status save_segment_list(LogParts& log);
+// the segments, and the second one precedes their removal.
+Status save_segment_list(LogParts& log, Survival survival = Survival::only_new);
 Status unlist_segments(LogParts& log, SegmentSet::Iterator first, SegmentSet::Iterator last);
 // Saves the list for a segment that has joined the log. A start takes all offsets before the list
 // for deleted, so the entry of a first segment is synced.

@@ -82,7 +82,7 @@ Status SegmentRoller::roll_to(std::int64_t base_offset) {
     x_log.segments().roll(std::move(segment));
     x_jitter_seed = x_log.loop().random().next();
     x_log.durability().sync_soon();
-    return save_segment_list(x_log);
+    return save_segment_list(x_log, Survival::old_or_new);
 }
 
 Status SegmentRoller::roll() {
