@@ -152,6 +152,10 @@ Status LinkOperator::give(Location& site, Order order) {
             site.holdings.release(place, 0, site.logs.at(place).start + head);
         }
     }
+    // The source may compact the last common batch away before the order is repeated.
+    if (text.contains("as a whole")) {
+        site->site.replica_checks().expect_rewind(link::kTable);
+    }
     order.remedy = std::to_underlying(LinkRemedy::set_aside_tail);
     return send(site, order);
 }
