@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import shutil
 import statistics
+import subprocess
 import time
 
 from broker_cluster import WIDTH
@@ -113,6 +114,8 @@ def time_copy(source, bed, receiver, start):
             command.result()  # raises its error
         return stored_bytes(receiver) > 0
 
+    # The kernel of a virtual machine may reclaim idle pages although memory is free.
+    subprocess.run(["cat", *source.first.data.glob("linked-*/*.log")], stdout=subprocess.DEVNULL, check=True)
     wanted = TIMED_SHARE * stored_bytes(source.first)
     sending, receiving = Meter([source.first.process.pid]), Meter([receiver.process.pid])
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
