@@ -131,7 +131,7 @@ std::string describe_tails(const std::vector<Attachment>& topics) {
             if (found.common_end < found.own_end) {
                 count += std::min(found.tail, INT64_MAX - count);
                 tails.push_back(fmt::format("{}-{} ({} from offset {})", topic.name, index,
-                                            found.tail, found.common_end));
+                                            found.tail, found.own_end - found.tail));
             }
         }
     }
