@@ -55,14 +55,14 @@ void truncate_replica(Partition& partition, std::int64_t new_end, const events::
         log.cleaned_to().value_or(0) > new_end) {
         new_end = std::min(new_end, log.log_start_offset());
     }
-    log.truncate_to(
-        new_end, [sink, id = partition.id(), leader = partition.leadership().leader, new_end,
-                  end = log.log_end_offset(), then = std::move(then)](const Status& cut) {
-            if (cut) {
-                report_truncation(sink, id, leader, new_end, end);
-            }
-            then(cut);
-        });
+    log.truncate_to(new_end,
+                    [sink, id = partition.id(), leader = partition.leadership().leader, new_end,
+                     end = log.log_end_offset(), then = std::move(then)](const Status& cut) {
+                        if (cut) {
+                            report_truncation(sink, id, leader, new_end, end);
+                        }
+                        then(cut);
+                    });
 }
 
 std::int64_t DivergentTail::kept_records() const {

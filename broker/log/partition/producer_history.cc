@@ -116,9 +116,8 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
             const bool awaits_repair = !x_log.life().is_only_replica() &&
                                        (was_damaged || has_damage_from(end - kRecentOffsets));
             // Until the repair, and after these two errors, the producer's next attempt reads again.
-            if (!awaits_repair &&
-                (status ||
-                 (status.error().code != Errc::busy && status.error().code != Errc::conflict))) {
+            if (!awaits_repair && (status || (status.error().code != Errc::busy &&
+                                              status.error().code != Errc::conflict))) {
                 x_unloaded_end.reset();
             }
         }));
