@@ -52,6 +52,11 @@ Result<Bytes> FileSystem::read_file(const std::string& path, std::uint64_t bytes
 }
 
 Status FileSystem::replace_file(const std::string& path, BytesView bytes) {
+    TRY(write_and_rename(path, bytes));
+    return sync_directory(parent_of(path));
+}
+
+Status FileSystem::write_and_rename(const std::string& path, BytesView bytes) {
     const std::string beside = path + ".tmp";
     {
         auto opened = open(beside, OpenMode::truncate);
@@ -64,8 +69,7 @@ Status FileSystem::replace_file(const std::string& path, BytesView bytes) {
         TRY(file->write_at(0, bytes));
         TRY(file->sync_data());
     }
-    TRY(rename(beside, path));
-    return sync_directory(parent_of(path));
+    return rename(beside, path);
 }
 
 std::string join_path(std::string_view directory, std::string_view name) {

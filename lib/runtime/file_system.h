@@ -130,6 +130,8 @@ class FileSystem {
     // Writes path.tmp, syncs it, renames it over path and syncs the directory: readers see the old
     // or the new file.
     Status replace_file(const std::string& path, BytesView bytes);
+    // Leaves out the sync of the directory, so a power failure may bring the old file back.
+    Status write_and_rename(const std::string& path, BytesView bytes);
 };
 
 // The directory that a path lies in: "a" for "a/b", "." for "b".

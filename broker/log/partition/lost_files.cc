@@ -49,13 +49,6 @@ Status write_in_place(runtime::FileSystem& files, const std::string& path, Bytes
     return written;
 }
 
-Status write_and_rename(runtime::FileSystem& files, const std::string& path, BytesView text) {
-    const auto file = TRY(files.open(path + ".tmp", runtime::OpenMode::truncate));
-    TRY(file->write_at(0, text));
-    TRY(file->sync_data());
-    return files.rename(path + ".tmp", path);
-}
-
 // A torn list would hide the loss of a compacted segment.
 Status write_list(LogParts& log, Survival survival) {
     return log.queue()->run([folder = log.directory(), text = encode_segment_list(list_of(log)),
@@ -65,7 +58,7 @@ Status write_list(LogParts& log, Survival survival) {
         };
         const std::string path = runtime::join_path(folder, kSegmentListFile);
         const bool is_atomic = survival != Survival::any_bytes;
-        Status written = is_atomic ? write_and_rename(files, path, as_bytes(text)) : Status{};
+        Status written = is_atomic ? files.write_and_rename(path, as_bytes(text)) : Status{};
         if (!is_atomic || is_full(written)) {
             written = write_in_place(files, path, as_bytes(text), survival);
         }
