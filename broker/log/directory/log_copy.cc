@@ -124,7 +124,7 @@ Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
     log.segments().set_high_watermark(current.high_watermark());
     if (copy.cleaned_to() != current.cleaned_to()) {
         log.segments().set_cleaned_to(current.cleaned_to());
-        TRY(save_segment_list(log));
+        TRY(list_segment(log, log.segments().begin()->first));
     }
     copy.set_suspect(current.is_suspect());
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.

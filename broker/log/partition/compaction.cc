@@ -212,6 +212,9 @@ void Compaction::end(const Result<CompactionReport>& report) {
     if (log && has_failed) {
         (void)log->life().take_offline(report.error());
     }
+    if (log && log->life().is_working()) {
+        log->segments().limit_listed_cleaned_to(kNoLimit);
+    }
     if (!log || !log->life().is_working() || is_ready_for_retention(*log)) {
         release(report);
         return;
@@ -401,12 +404,10 @@ Status Compaction::begin_copying(LogParts& log) {
 
 Status Compaction::begin_group(LogParts& log) {
     if (x_next_group == x_groups.size()) {
-        const bool is_first = !log.segments().cleaned_to();  // a start has to learn of it
+        log.segments().limit_listed_cleaned_to(log.segments().cleaned_to().value_or(0));
         log.segments().set_cleaned_to(x_keys_end);
-        TRY(is_first ? list_segment(log, log.segments().begin()->first) : save_segment_list(log));
-        x_report.key_memory_use = x_keys->use();
-        x_report.took = x_loop.now() - x_started;
-        end(x_report);
+        TRY(list_segment(log, log.segments().begin()->first));
+        run(&Compaction::sync_folder, &Compaction::finish);
         return {};
     }
     x_group_end = x_group_first + x_groups[x_next_group++];
@@ -414,6 +415,13 @@ Status Compaction::begin_group(LogParts& log) {
     x_at = x_group_first;
     TRY(open_source());
     run(&Compaction::make_output, &Compaction::copy_on);
+    return {};
+}
+
+Status Compaction::finish(LogParts&) {
+    x_report.key_memory_use = x_keys->use();
+    x_report.took = x_loop.now() - x_started;
+    end(x_report);
     return {};
 }
 

@@ -145,6 +145,41 @@ TEST_CASE("A first segment that was replaced before a loss of power is missed if
     REQUIRE(own.damaged() == Bases{0});
 }
 
+TEST_CASE("The cleaner's checkpoint is never ahead of the list of segments") {
+    Replica own;
+    own.fill(GENERATE(0, 1000));
+    Random random(GENERATE(range(1U, 9U)));
+    own.assign(true, false);
+    const auto cleaned_to = [&](bool is_list) -> std::int64_t {
+        const std::string checkpoint = "/logs/" + std::string(kCleanerFile);
+        if (is_list) {
+            return decode_segment_list(to_text(own.files.contents(kList))).value().cleaned_to;
+        }
+        auto offsets = read_offset_checkpoint(own.files, checkpoint).value();
+        return offsets ? (*offsets)[kPartition] : 0;
+    };
+    for (const std::int64_t end : {10, 20}) {
+        CompactionPlan plan = compaction_plan_of(own.log().parts());
+        plan.end = end;
+        broker::log::compact(own.log().parts(), plan,
+                             {.lane = runtime::DiskLane{7},
+                              .key_memory_bytes = 1 << 20,
+                              .load_factor = 0.9,
+                              .piece_bytes = 700,
+                              .pause = [](std::uint64_t) { return Duration{}; },
+                              .then = [](const auto& report) { REQUIRE(report); }});
+        // The compaction of any other log can save the checkpoint at any time.
+        do {
+            own.loop.run_until_idle();
+            own.directory->save_compaction();
+            REQUIRE(cleaned_to(false) <= cleaned_to(true));
+        } while (own.disk.run_any(random));
+        REQUIRE(cleaned_to(false) == end);
+    }
+    own.stop(false);
+    REQUIRE(cleaned_to(true) == 20);
+}
+
 TEST_CASE("A log without its newest segment is suspect, also without checkpoints") {
     Replica own;
     own.end(GENERATE(false, true));
