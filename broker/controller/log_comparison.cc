@@ -76,6 +76,15 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd&
     return shared.end && shared.end->epoch == shorter.epoch && shared.end->offset >= shorter.offset;
 }
 
+std::optional<bool> LogComparison::is_usable_beyond(std::int32_t broker_id, std::int64_t offset,
+                                                    Decision& decision) {
+    const Reply& usable = ask({broker_id, kUsableEndEpoch}, decision);
+    if (usable.state == Reply::State::awaited) {
+        return std::nullopt;
+    }
+    return !usable.end || usable.end->offset > offset;
+}
+
 bool LogComparison::have_all_told(const std::vector<std::int32_t>& live, Decision& decision) {
     return std::ranges::all_of(live, [&](std::int32_t id) {
         const Reply& reply = ask({id, x_leader_epoch}, decision);
@@ -108,8 +117,9 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     if (waits || members.empty()) {
         return decision;
     }
-    if (std::ranges::all_of(members,
-                            [&](auto id) { return find({id, x_leader_epoch})->is_suspect; })) {
+    const bool are_all_suspect = std::ranges::all_of(
+        members, [&](auto id) { return find({id, x_leader_epoch})->is_suspect; });
+    if (are_all_suspect) {
         std::ranges::copy(down, std::back_inserter(x_missing));
         std::ranges::copy(silent, std::back_inserter(x_missing));
         if (!silent.empty()) {
@@ -136,7 +146,10 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     }
     std::ranges::sort(others, std::greater(), end_of);
     for (const std::int32_t id : others) {
-        const std::optional<bool> is_longer = extends(id, longest, decision);
+        std::optional<bool> is_longer = extends(id, longest, decision);
+        if (is_longer.value_or(false) && !are_all_suspect) {
+            is_longer = is_usable_beyond(id, longest.offset, decision);
+        }
         if (!is_longer) {
             return decision;
         }

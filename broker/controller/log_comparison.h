@@ -3,7 +3,8 @@
 // A member of the ISR that comes back from a restart may have lost committed records: its disk was replaced, or its page cache went
 // with the power. As leader it would make every other replica truncate them too (the "last replica standing" of KIP-966). So:
 // - of the ISR, the member with the latest leader epoch and then the longest log leads;
-// - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing;
+// - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing. Unless all
+//   members are suspect, a damaged and uncommitted tail does not count, because no replica could repair or copy it;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
 //   has those records: nobody leads until all have answered;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would;
@@ -17,6 +18,9 @@
 #include <vector>
 
 namespace millrace::broker::controller {
+
+// A query for this epoch asks where the log ends without such a tail. Earlier releases answer with the end of the log.
+inline constexpr std::int32_t kUsableEndEpoch = INT32_MAX;
 
 // Where the records of a leader epoch end in a log; epoch -1: the log has no records, or they have no epoch.
 struct LogEnd {
@@ -72,6 +76,8 @@ class LogComparison {
     bool have_all_told(const std::vector<std::int32_t>& live, Decision& decision);
     // nullopt: that is not known yet.
     std::optional<bool> extends(std::int32_t broker_id, const LogEnd& shorter, Decision& decision);
+    std::optional<bool> is_usable_beyond(std::int32_t broker_id, std::int64_t offset,
+                                         Decision& decision);
 
     std::int32_t x_leader_epoch;
     bool x_is_restored;

@@ -184,6 +184,9 @@ endforeach()
 # In this seed a repair carries out a truncation, which needs an event too.
 add_test(NAME sim/truncation_by_repair
          COMMAND sim_test --brokers 3 --replicas 3 --accidents removed-segment,removed-directory --seed 566384367423)
+# In this seed a replica outside the ISR has a longer log than the last member, but cannot read its tail.
+add_test(NAME sim/damaged_tail_outside_isr
+         COMMAND sim_test --brokers 3 --replicas 3 --accidents unreadable-segment,unreadable-file,removed-file --seed 566384367423)
 add_test(NAME sim/removals_negative_control COMMAND sim_test --storage unordered-deletion --expect-loss "without an order" --seeds 5)
 # More than a thousand losses of power.
 add_test(NAME sim/ensembles_long COMMAND sim_test --ensemble --first 1001 --seeds 300)

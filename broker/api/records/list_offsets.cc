@@ -5,6 +5,7 @@
 #include "broker/api/call/handlers.h"
 #include "broker/controller/staying_replicas.h"
 #include "broker/log/directory/scrub.h"
+#include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/log/partition/time_search.h"
 #include "broker/replica/damage_notices.h"
@@ -318,6 +319,12 @@ bool has_lost_log(const Services& services, const kafka::TopicPartition& id) {
            std::ranges::count(known->isr, services.broker_id) > 0 && services.replicas.lacks(id);
 }
 
+// Other replicas can repair only what lies below the high watermark.
+std::int64_t usable_end_of(const log::PartitionLog& log) {
+    const std::int64_t committed = log.high_watermark();
+    return log.parts().producers().has_damage_from(committed) ? committed : log.log_end_offset();
+}
+
 // Answers what the controller asks a replica before an election (controller/log_comparison.h): the last leader epoch with records at
 // or below the one asked for, and its end. REPLICA_NOT_AVAILABLE comes with them when the log is suspect, and without them when it is
 // lost. False unless the partition is in the named leader epoch and has no leader.
@@ -339,7 +346,8 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
     answer.error_code =
         wire_code(log.is_suspect() ? ErrorCode::replica_not_available : ErrorCode::none);
     answer.leader_epoch = end.epoch;
-    answer.end_offset = end.end_offset;
+    answer.end_offset =
+        asked.leader_epoch == controller::kUsableEndEpoch ? usable_end_of(log) : end.end_offset;
     return true;
 }
 

@@ -9,11 +9,12 @@ struct Brokers {
     kafka::ErrorCode stop_replica_error = kafka::ErrorCode::none;
     // The leader epoch of each record, by broker. A broker without an entry does not tell, as Kafka's.
     std::map<std::int32_t, std::vector<std::int32_t>> logs;
-    std::set<std::int32_t> wiped;          // they have no log
-    std::set<std::int32_t> suspect;        // their logs may lack records
-    std::set<std::int32_t> silent;         // their answers about logs become overdue
-    std::set<std::int32_t> java_brokers;   // they register without the field "millrace"
-    std::set<std::int32_t> older_brokers;  // Millrace without feature levels
+    std::map<std::int32_t, std::int64_t> usable_ends;  // of the logs with a damaged tail
+    std::set<std::int32_t> wiped;                      // they have no log
+    std::set<std::int32_t> suspect;                    // their logs may lack records
+    std::set<std::int32_t> silent;                     // their answers about logs become overdue
+    std::set<std::int32_t> java_brokers;               // they register without the field "millrace"
+    std::set<std::int32_t> older_brokers;              // Millrace without feature levels
 
     BrokerRegistration registration(std::int32_t id) const {
         BrokerRegistration record;
@@ -62,6 +63,9 @@ struct Brokers {
                 const auto end = std::ranges::upper_bound(logs.at(id), asked.leader_epoch);
                 found.end_offset = end - logs.at(id).begin();
                 found.leader_epoch = found.end_offset == 0 ? -1 : *std::prev(end);
+                if (asked.leader_epoch == kUsableEndEpoch && usable_ends.contains(id)) {
+                    found.end_offset = usable_ends.at(id);
+                }
             }
         }
         return response;

@@ -76,6 +76,19 @@ TEST_CASE("KIP-966: the last replica standing gives way to one that has its log 
     REQUIRE(elected({1}, {{1, {1, 1}}, {2, {1, 1, 2}}, {3, {}}}) == Ids{2});
 }
 
+TEST_CASE("a damaged tail outside the ISR displaces only a member that is suspect") {
+    const bool is_suspect = GENERATE(false, true);
+    const std::int64_t usable_end = GENERATE(1, 2, 3);
+    Outage cluster({1});
+    cluster.logs = {{1, {1, 1}}, {2, {1, 1, 1, 1}}, {3, {1}}};
+    cluster.usable_ends[2] = usable_end;
+    if (is_suspect) {
+        cluster.suspect.insert(1);
+    }
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{is_suspect || usable_end > 2 ? 2 : 1});
+}
+
 TEST_CASE("after a restore the latest log of all replicas leads, whatever the ISR of the backup") {
     const auto after_restore = [](std::map<std::int32_t, Ids> logs) {
         Outage cluster({1});
