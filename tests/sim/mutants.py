@@ -136,6 +136,8 @@ def tests_of(mutant):
     tested = next((str(folder) for folder in path.parents if str(folder) in unit_test_programs()), None)
     unit_tests = [(unit_test_programs()[module], "--abort") for module in filter(None, [tested, ALSO_TESTED_BY.get(tested)])]
     world = mutant.get("world") or mutant.get("fallback_world") or WORLDS.get(path.parts[0])
+    if "seed" in mutant:
+        return [(SIMULATOR, *world, "--seed", str(mutant["seed"]))]
     simulator = [(SIMULATOR, *world, *seeds) for seeds in (STAGED_SEEDS if STAGED_WORLDS.intersection(world) else SEEDS)] if world else []
     return simulator if "world" in mutant else [*unit_tests, *simulator]
 
