@@ -82,7 +82,7 @@ std::optional<bool> LogComparison::is_usable_beyond(std::int32_t broker_id, std:
     if (usable.state == Reply::State::awaited) {
         return std::nullopt;
     }
-    return !usable.end || usable.end->offset > offset;
+    return usable.end && usable.end->offset > offset;
 }
 
 bool LogComparison::have_all_told(const std::vector<std::int32_t>& live, Decision& decision) {

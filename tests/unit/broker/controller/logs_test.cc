@@ -89,6 +89,17 @@ TEST_CASE("a damaged tail outside the ISR displaces only a member that is suspec
     REQUIRE(cluster.elected() == Ids{is_suspect || usable_end > 2 ? 2 : 1});
 }
 
+TEST_CASE("a replica outside the ISR that stops answering displaces no member") {
+    LogComparison comparison(5);
+    const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };
+    REQUIRE(decide().empty());
+    comparison.answered({1, 5}, LogEnd{1, 2}, false);
+    comparison.answered({2, 5}, LogEnd{1, 4}, false);
+    REQUIRE(decide().empty());
+    comparison.timed_out({2, kUsableEndEpoch});
+    REQUIRE(decide() == Ids{1});
+}
+
 TEST_CASE("after a restore the latest log of all replicas leads, whatever the ISR of the backup") {
     const auto after_restore = [](std::map<std::int32_t, Ids> logs) {
         Outage cluster({1});
