@@ -29,8 +29,10 @@ TEST_BYTES = 8 << 30
 QUICKLY = ["-w", "-O0", "-g0", "-Xclang", "-fno-validate-pch"]
 SIMULATOR = "sim_test"
 WORLDS = {"coordinator": ["--ensemble"], "broker": ["--brokers", "3", "--replicas", "3"]}
-# The unit tests of the log run and replay a journal, and those of the handlers drive queues and fetchers.
-ALSO_TESTED_BY = {"broker/journal": "broker/log", "broker/queue": "broker/api", "broker/replica": "broker/api"}
+# The unit tests of the log run and replay a journal, those of the handlers drive queues and fetchers, and those of links
+# send requests.
+ALSO_TESTED_BY = {"broker/journal": "broker/log", "broker/queue": "broker/api", "broker/replica": "broker/api",
+                  "broker/api": "broker/link"}
 SEEDS = [["--abort", "--first", "1", "--seeds", "60"]]
 # These go through several stages and are slow. They run singly, so that only the one that fails is repeated without the mutant.
 STAGED_SEEDS = [["--abort", "--repeated", "0", "--first", str(seed), "--seeds", "1"] for seed in range(1, 13)]

@@ -236,11 +236,10 @@ void OffsetListing::answer_or_search(const Item& item) {
     const auto find = x_request.replica_id == kDebuggingConsumer ? find_replica : find_led;
     ServedPartition served =
         find(x_services, *item.topic, asked.partition_index, asked.current_leader_epoch);
-    // The followers of a log that is being restored have to find its start.
+    // The followers of a log that is being restored or cut have to find its start.
     if (x_request.replica_id >= 0 && served.error == ErrorCode::not_leader_or_follower) {
         replica::Partition* held = x_services.replicas.find(*item.topic, asked.partition_index);
-        if (held != nullptr && held->leads() &&
-            held->log().config().mirror == log::MirrorRole::restoring) {
+        if (held != nullptr && held->leads() && held->log().config().serves_only_followers()) {
             served = {held, ErrorCode::none};
         }
     }
