@@ -52,7 +52,7 @@ void truncate_replica(Partition& partition, std::int64_t new_end, const events::
     // The cut of a mirror is no loss, but compaction may have removed values that only the records
     // behind it supersede. The leader has them, or gets them again from the source.
     if (log.config().mirror != log::MirrorRole::none && new_end < log.log_end_offset() &&
-        log.cleaned_to().value_or(0) > new_end) {
+        log.compaction_reach() > new_end) {
         new_end = std::min(new_end, log.log_start_offset());
     }
     log.truncate_to(new_end,

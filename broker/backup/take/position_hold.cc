@@ -76,7 +76,7 @@ Result<kafka::PositionReport> PositionHold::report(const kafka::HoldOrder& order
         const log::PartitionLog& log = (*partition)->log();
         position.log_bytes = static_cast<std::int64_t>(log.size_bytes());
         position.is_compacted =
-            log.config().cleanup_compact || log.cleaned_to().value_or(0) > log.log_start_offset();
+            log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset();
         position.needs_bucket = log.config().is_tiered() || log.has_remote_part();
         if (const auto point = x_context.tier.point_of(**partition)) {
             position.tier_epoch = point->committed.epoch;

@@ -16,7 +16,7 @@ constexpr std::int64_t kCleanerLimitMillis = 300'000;
 constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
 
 std::int64_t horizon_of(const log::PartitionLog& log) {
-    return std::min(std::max(log.cleaned_to().value_or(0), log.compactions().highest_end),
+    return std::min(std::max(log.compaction_reach(), log.compactions().highest_end),
                     log.high_watermark());
 }
 

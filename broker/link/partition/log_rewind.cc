@@ -128,7 +128,7 @@ void LogRewind::advance() {
     // Compaction may have removed values because of records or commit markers behind the cut. The
     // transactions of those markers are known only after the cut.
     const bool lacks_values = x_new_end < log.log_end_offset()
-                                  ? x_has_gap || log.cleaned_to().value_or(0) > x_new_end
+                                  ? x_has_gap || log.compaction_reach() > x_new_end
                                   : log.first_reopened_offset().has_value();
     if (x_new_end > log.log_start_offset() && lacks_values) {
         x_saved_end = x_new_end = log.log_start_offset();

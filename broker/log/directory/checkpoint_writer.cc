@@ -5,7 +5,6 @@
 
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/local_part.h"
-#include "broker/log/partition/log_parts.h"
 #include "lib/runtime/file_rights.h"
 
 namespace millrace::broker::log {
@@ -52,7 +51,7 @@ runtime::Task CheckpointWriter::while_working(runtime::Task work) {
 std::optional<std::int64_t> CheckpointWriter::offset_in(std::string_view file,
                                                         const PartitionLog& log) const {
     if (file == kCleanerFile) {
-        return log.parts().segments().listed_cleaned_to();
+        return log.cleaned_to();
     }
     if (file == kSuspectFile) {
         return log.is_suspect() ? std::optional<std::int64_t>(0) : std::nullopt;

@@ -62,6 +62,7 @@ class GiveUp {
             .log_start = TRY(checkpoint(kLogStartFile)),
             .cleaned_to = x_list.cleaned_to};
         SegmentCensus census = TRY(take_census(x_files, x_folder, entries, facts));
+        x_list.cleaned_to = std::max(x_list.cleaned_to, census.list ? census.list->cleaned_to : 0);
         x_list.is_tiered = census.list && census.list->is_tiered;
         x_exists = census.present.contains(x_order.base_offset);
         x_list.sizes = std::move(census.present);

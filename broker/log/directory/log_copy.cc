@@ -122,8 +122,9 @@ Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
             ? log.tier().write_mark({current.log_start_offset(), copy.ends().first_segment})
             : log.tier().remove_mark());
     log.segments().set_high_watermark(current.high_watermark());
-    if (copy.cleaned_to() != current.cleaned_to()) {
-        log.segments().set_cleaned_to(current.cleaned_to());
+    log.segments().set_cleaned_to(current.cleaned_to());
+    if (current.compaction_reach() > 0) {
+        log.segments().set_compaction_reach(current.compaction_reach());
         TRY(list_segment(log, log.segments().begin()->first));
     }
     copy.set_suspect(current.is_suspect());

@@ -8,6 +8,8 @@
 
 #include "broker/log/files/file_writer.h"
 #include "broker/log/format/batch_records.h"
+#include "broker/log/format/careful_read.h"
+#include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
 #include "broker/log/partition/log_retention.h"
 #include "broker/log/partition/lost_files.h"
@@ -209,11 +211,11 @@ void Compaction::end(const Result<CompactionReport>& report) {
     const bool has_failed = !report && report.error().code != Errc::conflict &&
                             (x_replacement || report.error().code == Errc::io_error);
     const auto log = x_log.lock();
+    if (log && !log->segments().cleaned_to() && log->segments().compaction_reach() > 0) {
+        log->segments().set_cleaned_to(0);  // the log may have gaps
+    }
     if (log && has_failed) {
         (void)log->life().take_offline(report.error());
-    }
-    if (log && log->life().is_working()) {
-        log->segments().limit_listed_cleaned_to(kNoLimit);
     }
     if (!log || !log->life().is_working() || is_ready_for_retention(*log)) {
         release(report);
@@ -399,15 +401,22 @@ Status Compaction::begin_copying(LogParts& log) {
         CompactionRules{
             .keys_end = x_keys_end, .now_millis = expiry, .delete_retention_ms = kept_ms},
         x_aborted);
+    // The owner of a truncation has judged the log by the reach that it had then.
+    if (log.truncations().is_running()) {
+        return fail(Errc::conflict, "the log is being cut");
+    }
+    // The list is durable before the first replacement, and so before the cleaner's checkpoint.
+    log.segments().set_compaction_reach(std::max(log.segments().compaction_reach(), x_keys_end));
+    TRY(list_segment(log, log.segments().begin()->first));
     return begin_group(log);
 }
 
 Status Compaction::begin_group(LogParts& log) {
     if (x_next_group == x_groups.size()) {
-        log.segments().limit_listed_cleaned_to(log.segments().cleaned_to().value_or(0));
         log.segments().set_cleaned_to(x_keys_end);
-        TRY(list_segment(log, log.segments().begin()->first));
-        run(&Compaction::sync_folder, &Compaction::finish);
+        x_report.key_memory_use = x_keys->use();
+        x_report.took = x_loop.now() - x_started;
+        end(x_report);
         return {};
     }
     x_group_end = x_group_first + x_groups[x_next_group++];
@@ -418,13 +427,6 @@ Status Compaction::begin_group(LogParts& log) {
     return {};
 }
 
-Status Compaction::finish(LogParts&) {
-    x_report.key_memory_use = x_keys->use();
-    x_report.took = x_loop.now() - x_started;
-    end(x_report);
-    return {};
-}
-
 Status Compaction::make_output() {
     const std::uint64_t bytes = std::accumulate(
         x_sources.begin() + static_cast<std::ptrdiff_t>(x_group_first),
@@ -432,6 +434,16 @@ Status Compaction::make_output() {
         [](std::uint64_t sum, const Source& source) { return sum + source.facts.size; });
     // On a full disk nothing else may make room, so it is worth trying whether what survives fits.
     TRY(x_room.ask(x_uses_reserve ? 0 : bytes));
+    // A full disk may have refused the list without an error.
+    if (x_uses_reserve && x_group_first == 0) {
+        const Bytes text =
+            read_replaceable_file(x_files, runtime::join_path(x_directory, kSegmentListFile),
+                                  kCheckpointBytesMax)
+                .value_or(Bytes());
+        if (decode_segment_list(as_text(text)).value_or(SegmentList()).cleaned_to < x_keys_end) {
+            return fail(Errc::disk_full, "there is no room for the list of segments");
+        }
+    }
     x_unsynced = 0;
     x_output = TRY(Segment::create(*x_output_queue, x_sources[x_group_first].facts.base_offset,
                                    x_now_millis, std::string(kCleanedSuffix)));

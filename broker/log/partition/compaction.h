@@ -54,7 +54,6 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     Status map_on(LogParts& log);
     Status begin_copying(LogParts& log);
     Status begin_group(LogParts& log);
-    Status finish(LogParts& log);
     Status copy_on(LogParts& log);
     Status offer(LogParts& log);
     Status replace(LogParts& log);

@@ -469,11 +469,14 @@ void Durability::note_truncation(bool has_lowered_start) {
     // higher recovery point would leave them unverified.
     const bool has_lowered_end = end_offset < x_synced_end;
     x_synced_end = std::min(x_synced_end, end_offset);
+    if (x_life.is_loading()) {
+        return;  // the load of the directory corrects the checkpoints
+    }
     if (has_lowered_start || has_lowered_end) {
         await_checkpoints();
     }
     // No leader would repeat the cut of a mirror if a power failure undid it on all replicas.
-    if (x_home.config().mirror != MirrorRole::none && !x_life.is_loading()) {
+    if (x_home.config().mirror != MirrorRole::none) {
         sync_soon();
     }
 }

@@ -92,6 +92,18 @@ Result<bool> find_end(LogParts& log, std::int64_t closed_at) {
            (!lacks_epoch || log.producers().snapshots().contains(log.segments().end_offset()));
 }
 
+Status restart_keeping_records(LogParts& log, Random& random, std::string reason) {
+    SegmentSet& segments = log.segments();
+    if (has_records(log)) {
+        const std::string stray =
+            TRY(set_records_aside(log, random, segments.begin(), 0, segments.end()));
+        log.context().events.emit_at_once({kLogSetAside, events::of_partition(log.partition()),
+                                           "its records are set aside in " + stray, "",
+                                           std::move(reason)});
+    }
+    return restart_log_at(log, segments.start_offset());
+}
+
 Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
     SegmentSet& segments = log.segments();
     const std::int64_t start =
@@ -102,14 +114,7 @@ Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
                     "{}: the log ends at {}, below its start {}; it restarts empty at that offset",
                     log.partition().to_string(), segments.end_offset(), start);
         // The checkpoint may be that of another log, whose folder was replaced by hand.
-        if (has_records(log)) {
-            const std::string stray =
-                TRY(set_records_aside(log, random, segments.begin(), 0, segments.end()));
-            log.context().events.emit_at_once({kLogSetAside, events::of_partition(log.partition()),
-                                               "its records are set aside in " + stray, "",
-                                               "the log ends below its start"});
-        }
-        TRY(restart_log_at(log, start));
+        TRY(restart_keeping_records(log, random, "the log ends below its start"));
     }
     segments.set_high_watermark(hints.high_watermark);
     bool changed = log.epochs().truncate_end(segments.end_offset());
@@ -299,9 +304,7 @@ void confirm_start(const LogParts& log, LoadHints& hints) {
     }
 }
 
-Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census) {
-    // Logs are opened on several threads, which cannot share the generator of the loop.
-    Random random(hints.jitter_seed);
+Status load_files(LogParts& log, LoadHints hints, SegmentCensus& census, Random& random) {
     if (!hints.is_untouched && !TRY(log.context().files.is_present(log.directory()))) {
         TRY(log.context().files.make_directories(log.directory()));
         log.durability().note_unsynced({.parent = true});
@@ -365,10 +368,24 @@ Status create_log(LogParts& log) {
 Status load_log(LogParts& log, const LoadHints& hints) {
     log.segments().set_cleaned_to(hints.cleaned_to);
     SegmentCensus census;
-    TRY(load_files(log, hints, census));
+    // Logs are opened on several threads, which cannot share the generator of the loop.
+    Random random(hints.jitter_seed);
+    TRY(load_files(log, hints, census, random));
     if (log.segments().cleaned_to().value_or(0) > log.segments().end_offset()) {
         log.segments().set_cleaned_to(std::nullopt);  // later records there were never compacted
     }
+    // An empty list is the order to start anew. What a crash has left of a compacted log lacks the
+    // values that its dropped segments superseded. Kafka may have appended to it since.
+    if (!hints.clean && census.list && census.list->sizes.empty() &&
+        census.list->cleaned_to > log.segments().end_offset() &&
+        log.segments().start_offset() < log.segments().end_offset()) {
+        TRY(restart_keeping_records(log, random, "a crash has interrupted the log's truncation"));
+    }
+    if (!hints.cleaned_to && log.segments().compaction_reach() > 0) {
+        log.segments().set_cleaned_to(0);  // the log may have gaps
+    }
+    log.segments().set_compaction_reach(
+        std::min(log.segments().compaction_reach(), log.segments().end_offset()));
     TRY(update_segment_list(log, census));
     watch_for_lost_files(log);
     return load_end_if_needed(log);

@@ -19,7 +19,7 @@ constexpr Duration kListPausePerSegment = std::chrono::microseconds(50);
 
 SegmentList list_of(LogParts& log) {
     const SegmentSet& segments = log.segments();
-    SegmentList list{.cleaned_to = segments.cleaned_to().value_or(0),
+    SegmentList list{.cleaned_to = segments.compaction_reach(),
                      .is_tiered = log.tier().is_marked()};
     for (const auto& [base_offset, segment] : segments) {
         if (!segment->is_unlisted()) {
@@ -151,6 +151,8 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
                          .cleaned_to = hints.cleaned_to.value_or(0),
                          .synced_end = is_synced ? kNoLimit : hints.recovery_point,
                          .deleted = content.compacted}));
+    log.segments().set_compaction_reach(
+        std::max(hints.cleaned_to.value_or(0), census.list ? census.list->cleaned_to : 0));
     for (const auto& [base_offset, size] : census.missing) {
         SegmentFiles& files = content.segments[base_offset] = content.orphans[base_offset];
         files.is_missing = true;

@@ -92,13 +92,16 @@ std::int64_t PartitionLog::log_end_offset() const {
 std::optional<std::int64_t> PartitionLog::cleaned_to() const {
     return x_parts->segments().cleaned_to();
 }
+std::int64_t PartitionLog::compaction_reach() const {
+    return x_parts->segments().compaction_reach();
+}
 std::optional<std::int64_t> PartitionLog::first_reopened_offset() const {
     const auto open = producers().first_open_offset();
     if (!open || is_in_doubt()) {
         return std::nullopt;
     }
     const std::int64_t first = std::max(*open, log_start_offset());
-    return first < cleaned_to().value_or(0) ? std::optional(first) : std::nullopt;
+    return first < compaction_reach() ? std::optional(first) : std::nullopt;
 }
 bool PartitionLog::failed() const {
     return x_parts->life().failure().has_value();

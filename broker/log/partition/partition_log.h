@@ -66,6 +66,8 @@ class PartitionLog {
     Status advance_log_start_offset(std::int64_t offset);
     // Where the last compaction ended, if there was one.
     std::optional<std::int64_t> cleaned_to() const;
+    // After a truncation below this offset, values that the lost records superseded may be missing.
+    std::int64_t compaction_reach() const;
     // The first offset of an open transaction that has been compacted. Its marker was cut off, or
     // lost before a sync. If it is then aborted, the values that it superseded are missing.
     std::optional<std::int64_t> first_reopened_offset() const;

@@ -110,7 +110,8 @@ Status apply_truncation(LogParts& log, TruncationPlan plan) {
 Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     log.durability().leave_journal(offset);
     // What a crash leaves of a tiered log must go on where its remote part ends.
-    if (log.tier().is_marked() || before.write_files) {
+    if (log.tier().is_marked() || before.write_files ||
+        offset < log.segments().compaction_reach()) {
         TRY(drop_segments_behind(log, -1));
     } else if (!log.segments().all().empty() && offset <= log.segments().begin()->first) {
         TRY(drop_segments_behind(log, offset - 1));

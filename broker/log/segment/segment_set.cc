@@ -56,6 +56,7 @@ void SegmentSet::note_truncation(std::int64_t start_offset, std::int64_t end_off
     x_start = start_offset;
     x_end = end_offset;
     x_positions.clear();
+    x_reach = std::min(x_reach, end_offset);
     if (x_cleaned_to) {
         x_cleaned_to = std::min(*x_cleaned_to, end_offset);
     }

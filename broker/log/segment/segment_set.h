@@ -41,10 +41,8 @@ class SegmentSet {
     std::int64_t end_offset() const { return x_end; }
     // Where the last compaction ended, if there was one.
     std::optional<std::int64_t> cleaned_to() const { return x_cleaned_to; }
-    // What the cleaner's checkpoint may say of that. It is never ahead of the list of segments.
-    std::optional<std::int64_t> listed_cleaned_to() const {
-        return x_cleaned_to.transform([&](auto end) { return std::min(end, x_listed_limit); });
-    }
+    // Records below this offset may have made a compaction remove others, also one that did not end.
+    std::int64_t compaction_reach() const { return std::max(x_reach, x_cleaned_to.value_or(0)); }
     // It rises with each truncation, so work on a thread can tell that its files have changed.
     std::uint64_t generation() const { return x_generation; }
     RecentPositions& positions() { return x_positions; }
@@ -63,8 +61,7 @@ class SegmentSet {
     // The offset is clamped to the start and the end.
     void set_high_watermark(std::int64_t offset);
     void set_cleaned_to(std::optional<std::int64_t> offset) { x_cleaned_to = offset; }
-    // The list on the disk may be as old as this until the next call.
-    void limit_listed_cleaned_to(std::int64_t offset) { x_listed_limit = offset; }
+    void set_compaction_reach(std::int64_t offset) { x_reach = offset; }
     // The segments have been truncated, or replaced by an empty one.
     void note_truncation(std::int64_t start_offset, std::int64_t end_offset);
 
@@ -87,7 +84,7 @@ class SegmentSet {
     std::int64_t x_high_watermark = 0;
     std::int64_t x_end = 0;
     std::optional<std::int64_t> x_cleaned_to;
-    std::int64_t x_listed_limit = INT64_MAX;
+    std::int64_t x_reach = 0;
     std::uint64_t x_generation = 0;
     bool x_is_list_due = false;
     RecentPositions x_positions;

@@ -180,6 +180,78 @@ TEST_CASE("The cleaner's checkpoint is never ahead of the list of segments") {
     REQUIRE(cleaned_to(true) == 20);
 }
 
+TEST_CASE("A compaction that is interrupted at any step leaves its reach, also after a crash") {
+    const std::int64_t others = GENERATE(0, 700);
+    for (int steps = 1;; ++steps) {
+        Replica own;
+        own.fill(static_cast<int>(others));
+        own.loop.advance(1s);
+        own.assign(true, false);
+        own.settle();
+        CompactionPlan plan = compaction_plan_of(own.log().parts());
+        plan.end = 30;
+        broker::log::compact(own.log().parts(), plan,
+                             {.lane = runtime::DiskLane{7},
+                              .key_memory_bytes = 1 << 20,
+                              .load_factor = 0.9,
+                              .piece_bytes = 1 << 20,
+                              .pause = [](std::uint64_t) { return Duration{}; },
+                              .then = [](const auto&) {}});
+        for (int step = 0; step < steps; ++step) {
+            own.disk.run_one();
+            own.loop.run_until_idle();
+        }
+        if (own.log().cleaned_to()) {
+            REQUIRE(steps > 10);
+            break;
+        }
+        own.directory.reset();
+        own.files.crash();
+        own.start();
+        CAPTURE(others, steps);
+        REQUIRE(own.damaged().empty());
+        REQUIRE((own.can_read(0) || own.log().compaction_reach() == 30));
+    }
+}
+
+TEST_CASE("A crash while a compacted log is emptied leaves all that compaction has relied on") {
+    const std::int64_t start = GENERATE(0, 5);
+    for (int steps = 0, left = -1; left < 0; ++steps) {
+        Replica own;
+        LogConfig config = own.log().config();
+        config.mirror = MirrorRole::closed;
+        own.log().set_config(config);
+        own.log().parts().segments().set_compaction_reach(30);
+        REQUIRE(own.log().advance_log_start_offset(start));
+        own.fill(10);
+        left = steps;
+        own.files.set_fault([&](std::string_view, const std::string&) {
+            return --left < 0 ? std::optional(Error{Errc::io_error, "killed"}) : std::nullopt;
+        });
+        own.log().truncate_to(start, [](const Status&) {});
+        own.stop(false);
+        own.files.set_fault(nullptr);
+        own.start();
+        CAPTURE(start, steps);
+        const std::int64_t end = own.log().log_end_offset();
+        REQUIRE(own.log().log_start_offset() <= start);
+        REQUIRE((end <= start || (end >= 30 && own.log().compaction_reach() == 30)));
+    }
+}
+
+TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
+    const bool is_clean = GENERATE(false, true);
+    Replica own;
+    own.end(is_clean);
+    const Bytes last = own.files.contents(file_of(30));
+    own.files.put(kList, as_bytes(encode_segment_list({.cleaned_to = 100})));
+    own.start();
+    REQUIRE(own.log().log_end_offset() == (is_clean ? 35 : 0));
+    const std::string folder =
+        is_clean ? kFolder : "/logs/" + own.files.list("/logs")->back().name + "/";
+    REQUIRE(own.files.contents(folder + segment_file_name(30, kLogSuffix)) == last);
+}
+
 TEST_CASE("A log without its newest segment is suspect, also without checkpoints") {
     Replica own;
     own.end(GENERATE(false, true));
