@@ -5,7 +5,6 @@
 #include "broker/api/call/handlers.h"
 #include "broker/controller/staying_replicas.h"
 #include "broker/log/directory/scrub.h"
-#include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/remote_part.h"
 #include "broker/log/partition/time_search.h"
 #include "broker/replica/damage_notices.h"
@@ -318,10 +317,16 @@ bool has_lost_log(const Services& services, const kafka::TopicPartition& id) {
            std::ranges::count(known->isr, services.broker_id) > 0 && services.replicas.lacks(id);
 }
 
-// Other replicas can repair only what lies below the high watermark.
+// Other replicas can repair only what lies below the high watermark. Only the first fault of a
+// segment is known, so all that follows it in that segment is in doubt.
 std::int64_t usable_end_of(const log::PartitionLog& log) {
     const std::int64_t committed = log.high_watermark();
-    return log.parts().producers().has_damage_from(committed) ? committed : log.log_end_offset();
+    const std::vector<log::SegmentDamage> damage = log.damage();
+    const bool is_tail_intact =
+        damage.empty() || std::ranges::any_of(log.segment_starts(), [&](const auto& start) {
+            return start.offset > damage.back().offset && start.offset <= committed;
+        });
+    return is_tail_intact ? log.log_end_offset() : committed;
 }
 
 // Answers what the controller asks a replica before an election (controller/log_comparison.h): the last leader epoch with records at

@@ -2,73 +2,14 @@
 #include "broker/log/directory/give_up.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/segment_list.h"
-#include "broker/log/partition/compaction.h"
-#include "broker/log/partition/doubts.h"
-#include "tests/unit/broker/log/restarted_directory.h"
+#include "tests/unit/broker/log/listed_replica.h"
 
 namespace missing_segments_test {
 
 using namespace millrace;
 using namespace millrace::broker::log;
 using namespace millrace::broker::log::testing;
-using namespace millrace::broker::log::testing::restarted;
-
-namespace {
-
-using Bases = std::vector<std::int64_t>;
-const std::string kList = kFolder + std::string(kSegmentListFile);
-
-// It has the segments 0, 10, 20 and 30.
-struct Replica : Disk {
-    Replica() {
-        fill(35);
-        loop.advance(1ms);
-        settle();
-    }
-    // A kill, after which all that was written is still there.
-    void end(bool is_clean) {
-        settle();
-        REQUIRE((!is_clean || directory->close()));
-        directory.reset();
-    }
-    void remove_segment(std::int64_t base_offset) {
-        for (const auto suffix :
-             {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix, kSnapshotSuffix}) {
-            (void)files.remove(file_of(base_offset, suffix));
-        }
-    }
-    // What the broker does when the controller has assigned the partition.
-    void assign(bool is_compacted, bool is_only_replica) {
-        LogConfig config = log().config();
-        config.cleanup_compact = is_compacted;
-        config.retention_ms = -1;
-        log().set_config(config);
-        log().set_only_replica(is_only_replica);
-        judge_gaps(log());
-    }
-    Bases damaged() {
-        settle();
-        Bases bases;
-        std::ranges::transform(log().damage(), std::back_inserter(bases),
-                               &SegmentDamage::segment_base_offset);
-        return bases;
-    }
-    void repair_from(Replica& other, std::int64_t start = 0) {
-        for (const std::int64_t base_offset : damaged()) {
-            sync();
-            log().repair(
-                {.segment_base_offset = base_offset,
-                 .fetch = [&](std::int64_t offset,
-                              const auto& then) { then(read_all(other, other.log(), offset)); },
-                 .then = [](const Status& repaired) { REQUIRE(repaired); }});
-            settle();
-        }
-        REQUIRE(damaged().empty());
-        REQUIRE(read_all(*this, log(), start) == read_all(other, other.log(), start));
-    }
-};
-
-}  // namespace
+using namespace millrace::broker::log::testing::listed;
 
 TEST_CASE("A list of segments that is cut or altered anywhere is refused") {
     const SegmentList list{7, {{0, 100}, {10, 0}}};
@@ -117,139 +58,6 @@ TEST_CASE("Segments that were removed from a stopped log stay damaged until thei
     REQUIRE_FALSE(Reader(own.log()).read({removed.back() + 5, 35, 1, true}));
     Replica other;
     own.repair_from(other);
-}
-
-TEST_CASE("A first segment that was replaced before a loss of power is missed if it is removed") {
-    Replica own;
-    if (GENERATE(false, true)) {
-        REQUIRE(own.log().truncate_fully_and_start_at(0));
-        own.settle();
-        own.fill(35);
-    } else {
-        own.assign(true, false);
-        CompactionPlan plan = compaction_plan_of(own.log().parts());
-        plan.end = 10;
-        broker::log::compact(own.log().parts(), plan,
-                             {.lane = runtime::DiskLane{7},
-                              .key_memory_bytes = 1 << 20,
-                              .load_factor = 0.9,
-                              .piece_bytes = 700,
-                              .pause = [](std::uint64_t) { return Duration{}; },
-                              .then = [](const auto& report) { REQUIRE(report); }});
-    }
-    own.settle();
-    REQUIRE(own.files.sync_directory("/logs/t-0"));
-    own.stop(false);
-    own.remove_segment(0);
-    own.start();
-    REQUIRE(own.damaged() == Bases{0});
-}
-
-TEST_CASE("The cleaner's checkpoint is never ahead of the list of segments") {
-    Replica own;
-    own.fill(GENERATE(0, 1000));
-    Random random(GENERATE(range(1U, 9U)));
-    own.assign(true, false);
-    const auto cleaned_to = [&](bool is_list) -> std::int64_t {
-        const std::string checkpoint = "/logs/" + std::string(kCleanerFile);
-        if (is_list) {
-            return decode_segment_list(to_text(own.files.contents(kList))).value().cleaned_to;
-        }
-        auto offsets = read_offset_checkpoint(own.files, checkpoint).value();
-        return offsets ? (*offsets)[kPartition] : 0;
-    };
-    for (const std::int64_t end : {10, 20}) {
-        CompactionPlan plan = compaction_plan_of(own.log().parts());
-        plan.end = end;
-        broker::log::compact(own.log().parts(), plan,
-                             {.lane = runtime::DiskLane{7},
-                              .key_memory_bytes = 1 << 20,
-                              .load_factor = 0.9,
-                              .piece_bytes = 700,
-                              .pause = [](std::uint64_t) { return Duration{}; },
-                              .then = [](const auto& report) { REQUIRE(report); }});
-        // The compaction of any other log can save the checkpoint at any time.
-        do {
-            own.loop.run_until_idle();
-            own.directory->save_compaction();
-            REQUIRE(cleaned_to(false) <= cleaned_to(true));
-        } while (own.disk.run_any(random));
-        REQUIRE(cleaned_to(false) == end);
-    }
-    own.stop(false);
-    REQUIRE(cleaned_to(true) == 20);
-}
-
-TEST_CASE("A compaction that is interrupted at any step leaves its reach, also after a crash") {
-    const std::int64_t others = GENERATE(0, 700);
-    for (int steps = 1;; ++steps) {
-        Replica own;
-        own.fill(static_cast<int>(others));
-        own.loop.advance(1s);
-        own.assign(true, false);
-        own.settle();
-        CompactionPlan plan = compaction_plan_of(own.log().parts());
-        plan.end = 30;
-        broker::log::compact(own.log().parts(), plan,
-                             {.lane = runtime::DiskLane{7},
-                              .key_memory_bytes = 1 << 20,
-                              .load_factor = 0.9,
-                              .piece_bytes = 1 << 20,
-                              .pause = [](std::uint64_t) { return Duration{}; },
-                              .then = [](const auto&) {}});
-        for (int step = 0; step < steps; ++step) {
-            own.disk.run_one();
-            own.loop.run_until_idle();
-        }
-        if (own.log().cleaned_to()) {
-            REQUIRE(steps > 10);
-            break;
-        }
-        own.directory.reset();
-        own.files.crash();
-        own.start();
-        CAPTURE(others, steps);
-        REQUIRE(own.damaged().empty());
-        REQUIRE((own.can_read(0) || own.log().compaction_reach() == 30));
-    }
-}
-
-TEST_CASE("A crash while a compacted log is emptied leaves all that compaction has relied on") {
-    const std::int64_t start = GENERATE(0, 5);
-    for (int steps = 0, left = -1; left < 0; ++steps) {
-        Replica own;
-        LogConfig config = own.log().config();
-        config.mirror = MirrorRole::closed;
-        own.log().set_config(config);
-        own.log().parts().segments().set_compaction_reach(30);
-        REQUIRE(own.log().advance_log_start_offset(start));
-        own.fill(10);
-        left = steps;
-        own.files.set_fault([&](std::string_view, const std::string&) {
-            return --left < 0 ? std::optional(Error{Errc::io_error, "killed"}) : std::nullopt;
-        });
-        own.log().truncate_to(start, [](const Status&) {});
-        own.stop(false);
-        own.files.set_fault(nullptr);
-        own.start();
-        CAPTURE(start, steps);
-        const std::int64_t end = own.log().log_end_offset();
-        REQUIRE(own.log().log_start_offset() <= start);
-        REQUIRE((end <= start || (end >= 30 && own.log().compaction_reach() == 30)));
-    }
-}
-
-TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
-    const bool is_clean = GENERATE(false, true);
-    Replica own;
-    own.end(is_clean);
-    const Bytes last = own.files.contents(file_of(30));
-    own.files.put(kList, as_bytes(encode_segment_list({.cleaned_to = 100})));
-    own.start();
-    REQUIRE(own.log().log_end_offset() == (is_clean ? 35 : 0));
-    const std::string folder =
-        is_clean ? kFolder : "/logs/" + own.files.list("/logs")->back().name + "/";
-    REQUIRE(own.files.contents(folder + segment_file_name(30, kLogSuffix)) == last);
 }
 
 TEST_CASE("A log without its newest segment is suspect, also without checkpoints") {
