@@ -34,6 +34,22 @@ std::string stray_folder_of(const Partition& partition) {
                               log::stray_folder_name(partition.id(), kafka::Uuid::make(random)));
 }
 
+// Whether compaction may have removed values because of records or commit markers from new_end on.
+// Such a replica would join the ISR without those values, so it copies the leader's whole log. A
+// member of the ISR can be elected at any time, and must not be empty then.
+bool must_start_anew(const Partition& partition, std::int64_t new_end, std::int32_t broker_id) {
+    const log::PartitionLog& log = partition.log();
+    // A replica that has not compacted yet may have copied what another one had compacted.
+    const bool is_unknown = log.compaction_reach() > log.log_start_offset()
+                                ? log.producers().has_transactions()
+                                : log.config().cleanup_compact;
+    const std::int64_t reach =
+        std::max(log.compaction_reach(), is_unknown ? log.high_watermark() : 0);
+    return log.config().mirror == log::MirrorRole::none && new_end > log.log_start_offset() &&
+           new_end < std::min(reach, log.log_end_offset()) &&
+           std::ranges::count(partition.leadership().isr, broker_id) == 0;
+}
+
 }  // namespace
 
 void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id,
@@ -113,7 +129,9 @@ std::optional<std::int64_t> DivergentTail::act_on(TailVerdict verdict, const Fol
                                                   const ElectionInquiry& inquire) {
     const log::PartitionLog& log = x_partition.log();
     if (verdict == TailVerdict::truncate) {
-        return cut.end;
+        return must_start_anew(x_partition, cut.end, x_replicas.surroundings().broker_id)
+                   ? set_aside(cut.end)
+                   : cut.end;
     }
     // As the leader, a replica with a lower start would serve deleted records again.
     if (verdict == TailVerdict::set_aside ||
@@ -171,15 +189,19 @@ bool DivergentTail::ask_for_comparison(const Follower::Cut& cut, int times_max) 
 
 std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end) {
     log::PartitionLog& log = x_partition.log();
-    if (x_saved_from < log.log_end_offset()) {
+    // The leader would accept a part of such a log, so it is truncated only when all is saved.
+    const bool is_whole =
+        must_start_anew(x_partition, new_end, x_replicas.surroundings().broker_id);
+    new_end = is_whole ? log.log_start_offset() : new_end;
+    const std::int64_t end = std::min(x_saved_from, log.log_end_offset());
+    if (is_whole ? end <= new_end : end < log.log_end_offset()) {
         return std::max(x_saved_from, new_end);
     }
     if (std::exchange(x_is_copying, true)) {
         return std::nullopt;
     }
     const std::string folder = stray_folder_of(x_partition);
-    const auto copied = [this, folder,
-                         end = log.log_end_offset()](const Result<std::int64_t>& from) {
+    const auto copied = [this, folder, end, is_whole](const Result<std::int64_t>& from) {
         const std::string name = x_partition.id().to_string();
         x_is_copying = false;
         if (!from) {
@@ -196,11 +218,15 @@ std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end) {
         }
         x_replicas.surroundings().events.emit(
             {kTailSetAside, events::of_partition(x_partition.id()),
-             fmt::format("the leader lacks the offsets {} to {}, which are set aside in {}. "
-                         "Remove that directory when its records are not needed",
-                         *from, end - 1, folder)});
+             fmt::format(
+                 "the leader lacks {}the offsets {} to {}, which are set aside in {}. "
+                 "Remove that directory when its records are not needed",
+                 is_whole
+                     ? "records that compaction may have relied on, so the replica copies again "
+                     : "",
+                 *from, end - 1, folder)});
     };
-    log::copy_last_segment(log, new_end, folder, x_life.guard(copied));
+    log::copy_last_segment(log, new_end, end, folder, x_life.guard(copied));
     return std::nullopt;
 }
 

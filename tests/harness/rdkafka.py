@@ -58,13 +58,13 @@ class Producer:
         if error := call(name, self.handle, *arguments):
             raise ClientError(*(call(part, error, returns=c_char_p).decode() for part in ("error_name", "error_string")))
 
-    def begin(self, topic, partitions, numbers):
+    def begin(self, topic, partitions, numbers, key=None):
         """Begins a transaction and waits until the numbers are delivered, or have failed."""
         self.checked("begin_transaction")
         to = call("topic_new", self.handle, topic, None)
         for number in numbers:
-            if call("produce", to, number % partitions, COPY_PAYLOAD, str(number), c_size_t(len(str(number))), None, c_size_t(0), None,
-                    returns=c_int):
+            if call("produce", to, number % partitions, COPY_PAYLOAD, str(number), c_size_t(len(str(number))), key,
+                    c_size_t(len(key or "")), None, returns=c_int):
                 raise ClientError("produce", number)
         call("flush", self.handle, self.wait_ms, returns=c_int)
 

@@ -187,9 +187,9 @@ Status copy_from(LogView& view, std::int64_t offset, const std::string& folder, 
 
 }  // namespace
 
-void copy_last_segment(PartitionLog& log, std::int64_t new_end, std::string folder,
-                       std::function<void(const Result<std::int64_t>&)> then) {
-    const std::int64_t last = log.log_end_offset() - 1;
+void copy_last_segment(PartitionLog& log, std::int64_t new_end, std::int64_t end,
+                       std::string folder, std::function<void(const Result<std::int64_t>&)> then) {
+    const std::int64_t last = end - 1;
     // An error that the work returned would count as one of the log.
     const auto saved = std::make_shared<Result<std::int64_t>>();
     log.look_up(

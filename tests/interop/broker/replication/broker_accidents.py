@@ -14,13 +14,14 @@ import time
 
 from harness.kafka_cluster import Cluster
 from harness.kafka_servers import Checks, kafka_jars
+from harness.rdkafka import Producer
 from harness.servers.plain_cluster import call
 from harness.unchecked import report_unchecked
 from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 SETTINGS = ["min.insync.replicas=1", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=4000",
-            "replica.lag.time.max.ms=3000", "log.segment.bytes=100"]
+            "replica.lag.time.max.ms=3000", "log.segment.bytes=100", "log.cleaner.backoff.ms=200"]
 SECONDS = 25
 ALARM = "has gone back in time"
 
@@ -232,6 +233,43 @@ def missed_election(cluster, checks):
     checks.equal("the records that the election gave up are set aside", set_aside(former, "risky"), ["new1", "new2"])
 
 
+def compacted_tail(cluster, checks):
+    """An unclean election gives up a record, and a commit marker, because of which the former leader has compacted a value away."""
+    short, _, former = cluster.brokers
+    topics = ("plain", "marked")
+
+    def put(topic, record):
+        cluster.kcat("-b", running(cluster), "-P", "-t", topic, "-K:", "-Xacks=all", lines=f"{record}\n").check_returncode()
+
+    def has_old(topic):
+        return "old" in cluster.kcat("-b", running(cluster), "-C", "-t", topic, "-e", "-q", "-Xisolation.level=read_uncommitted").stdout
+
+    for topic in topics:
+        cluster.topics("--create", "--topic", topic, "--replica-assignment", "2:0", "--config", "cleanup.policy=compact",
+                       "--config", "min.cleanable.dirty.ratio=0", "--config", "unclean.leader.election.enable=true").check_returncode()
+        settle(cluster, topic, 2, {0, 2})
+        put(topic, "key:old")
+    producer = Producer(running(cluster), "marked")
+    producer.begin("marked", 1, [1], "key")
+    short.stop()
+    producer.commit()
+    put("plain", "key:new1")
+    put("plain", "other:new2")
+    eventually(lambda: not any(map(has_old, topics)), SECONDS, 0.1, what="compaction removes the old values")
+    former.stop()
+    short.start()
+    for topic in topics:
+        settle(cluster, topic, 0, {0})
+    former.start()
+    for topic in topics:
+        settle(cluster, topic, 0, {0, 2})
+    short.stop()
+    for topic in topics:
+        settle(cluster, topic, 2, {2})
+        checks.check(f"the replica of {topic} has the old value again", has_old(topic))
+    checks.equal("all of its records are set aside", set_aside(former, "plain"), ["new1", "new2"])
+
+
 def hanging_disk(cluster, checks):
     """The sync of one segment hangs until strace ends."""
     if not shutil.which("strace") or subprocess.run(["strace", "-o", os.devnull, "true"], capture_output=True, check=False).returncode:
@@ -271,7 +309,7 @@ def hanging_disk(cluster, checks):
 
 def main(binaries, *names):
     checks = Checks("broker_accidents")
-    scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, hanging_disk)
+    scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, compacted_tail, hanging_disk)
     for scene in [scene for scene in (*scenes, java_leader) if scene.__name__ in names] or scenes:
         java, jars = ([2], kafka_jars()) if scene is java_leader else ([], "")
         if jars is None:

@@ -104,9 +104,6 @@ TEST_CASE("A crash while a compacted log is emptied leaves all that compaction h
     const std::int64_t start = GENERATE(0, 5);
     for (int steps = 0, left = -1; left < 0; ++steps) {
         Replica own;
-        LogConfig config = own.log().config();
-        config.mirror = MirrorRole::closed;
-        own.log().set_config(config);
         own.log().parts().segments().set_compaction_reach(30);
         REQUIRE(own.log().advance_log_start_offset(start));
         own.fill(10);
