@@ -37,16 +37,16 @@ std::string stray_folder_of(const Partition& partition) {
 // Whether compaction may have removed values because of records or commit markers from new_end on.
 // Such a replica would join the ISR without those values, so it copies the leader's whole log. A
 // member of the ISR can be elected at any time, and must not be empty then.
-bool must_start_anew(const Partition& partition, std::int64_t new_end, std::int32_t broker_id) {
+bool must_start_anew(const Partition& partition, TailVerdict verdict, std::int64_t new_end,
+                     std::int32_t broker_id) {
     const log::PartitionLog& log = partition.log();
-    // A replica that has not compacted yet may have copied what another one had compacted.
-    const bool is_unknown = log.compaction_reach() > log.log_start_offset()
-                                ? log.producers().has_transactions()
-                                : log.config().cleanup_compact;
-    const std::int64_t reach =
-        std::max(log.compaction_reach(), is_unknown ? log.high_watermark() : 0);
-    return log.config().mirror == log::MirrorRole::none && new_end > log.log_start_offset() &&
-           new_end < std::min(reach, log.log_end_offset()) &&
+    // The reach covers neither later markers nor what another replica had compacted before the copy.
+    const bool is_compacted =
+        log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset();
+    const bool may_lack_values =
+        new_end < log.compaction_reach() || (is_compacted && verdict == TailVerdict::set_aside);
+    return may_lack_values && log.config().mirror == log::MirrorRole::none &&
+           new_end > log.log_start_offset() && new_end < log.log_end_offset() &&
            std::ranges::count(partition.leadership().isr, broker_id) == 0;
 }
 
@@ -128,16 +128,16 @@ TailVerdict DivergentTail::judge(const Follower::Cut& cut) {
 std::optional<std::int64_t> DivergentTail::act_on(TailVerdict verdict, const Follower::Cut& cut,
                                                   const ElectionInquiry& inquire) {
     const log::PartitionLog& log = x_partition.log();
+    const bool is_whole =
+        must_start_anew(x_partition, verdict, cut.end, x_replicas.surroundings().broker_id);
     if (verdict == TailVerdict::truncate) {
-        return must_start_anew(x_partition, cut.end, x_replicas.surroundings().broker_id)
-                   ? set_aside(cut.end)
-                   : cut.end;
+        return is_whole ? set_aside(cut.end, true) : cut.end;
     }
     // As the leader, a replica with a lower start would serve deleted records again.
     if (verdict == TailVerdict::set_aside ||
         (verdict == TailVerdict::offer &&
          (cut.leader_start > log.log_start_offset() || !ask_for_comparison(cut, 1)))) {
-        return set_aside(cut.end);
+        return set_aside(cut.end, is_whole);
     }
     if (verdict == TailVerdict::keep) {
         ask_for_comparison(cut, kComparisonsMax);
@@ -187,11 +187,8 @@ bool DivergentTail::ask_for_comparison(const Follower::Cut& cut, int times_max) 
     return now() < x_next_comparison;
 }
 
-std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end) {
+std::optional<std::int64_t> DivergentTail::set_aside(std::int64_t new_end, bool is_whole) {
     log::PartitionLog& log = x_partition.log();
-    // The leader would accept a part of such a log, so it is truncated only when all is saved.
-    const bool is_whole =
-        must_start_anew(x_partition, new_end, x_replicas.surroundings().broker_id);
     new_end = is_whole ? log.log_start_offset() : new_end;
     const std::int64_t end = std::min(x_saved_from, log.log_end_offset());
     if (is_whole ? end <= new_end : end < log.log_end_offset()) {

@@ -45,7 +45,8 @@ class DivergentTail {
     void keep(const Follower::Cut& cut);
     // Returns whether a comparison of the logs may still elect this replica.
     bool ask_for_comparison(const Follower::Cut& cut, int times_max);
-    std::optional<std::int64_t> set_aside(std::int64_t new_end);
+    // A whole log is truncated only when all is saved, because the leader would accept a part of it.
+    std::optional<std::int64_t> set_aside(std::int64_t new_end, bool is_whole);
 
     Partition& x_partition;
     ReplicaSet& x_replicas;

@@ -190,14 +190,16 @@ Status copy_from(LogView& view, std::int64_t offset, const std::string& folder, 
 void copy_last_segment(PartitionLog& log, std::int64_t new_end, std::int64_t end,
                        std::string folder, std::function<void(const Result<std::int64_t>&)> then) {
     const std::int64_t last = end - 1;
+    // Only one segment may use the reserve, until the truncation gives the room back.
+    const SpaceUse use = end < log.log_end_offset() ? SpaceUse::bulk : SpaceUse::compaction;
     // An error that the work returned would count as one of the log.
     const auto saved = std::make_shared<Result<std::int64_t>>();
     log.look_up(
         {.first_offset = last, .last_offset = last, .is_large = true},
-        [saved, new_end, space = log.gate().space(), start = log.local_start_offset(),
+        [saved, new_end, use, space = log.gate().space(), start = log.local_start_offset(),
          folder = std::move(folder)](LogView& view) {
             const std::int64_t base = view.segments().active().base_offset();
-            SpaceClaim room(space, SpaceUse::compaction);  // the truncation gives it back
+            SpaceClaim room(space, use);
             *saved = base <= start ? new_end : std::max(base, new_end);
             if (const Status copied = copy_from(view, new_end, folder, room); !copied) {
                 *saved = fail(copied.error());

@@ -109,6 +109,12 @@ Status apply_truncation(LogParts& log, TruncationPlan plan) {
 
 Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     log.durability().leave_journal(offset);
+    // Any record of a compacted log may have superseded others. A start that finds less than this
+    // reach completes the restart.
+    if (offset < log.segments().end_offset() &&
+        (log.config().cleanup_compact || offset < log.segments().compaction_reach())) {
+        log.segments().set_compaction_reach(log.segments().end_offset());
+    }
     // What a crash leaves of a tiered log must go on where its remote part ends.
     if (log.tier().is_marked() || before.write_files ||
         offset < log.segments().compaction_reach()) {

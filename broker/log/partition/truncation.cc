@@ -19,10 +19,12 @@ std::unexpected<Error> not_wanted() {
 // Where the log begins again if the cut leaves none of its segments. A tiered log that is cut at its
 // first segment keeps its remote part. Below that the state of its producers is unknown, so it gives
 // up that part too, and its leader sends it to the bucket again.
-std::optional<std::int64_t> restart_offset(const SegmentSet& segments, std::int64_t end_offset) {
+std::optional<std::int64_t> restart_offset(const SegmentSet& segments, const LogConfig& config,
+                                           std::int64_t end_offset) {
     const std::int64_t first = segments.begin()->first;
     // A start completes an interrupted restart, but not an interrupted cut.
-    if (end_offset == segments.start_offset() && end_offset < segments.compaction_reach()) {
+    if (end_offset == segments.start_offset() &&
+        (config.cleanup_compact || end_offset < segments.compaction_reach())) {
         return end_offset;
     }
     if (end_offset > first || (end_offset == first && segments.has_remote_part())) {
@@ -80,7 +82,7 @@ Result<std::vector<AbortedEntry>> find_aborted(ProducerReplay& producers, Segmen
 
 Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
                        TruncationPlan& plan) {
-    if (const auto restart = restart_offset(view.segments(), end_offset)) {
+    if (const auto restart = restart_offset(view.segments(), view.config(), end_offset)) {
         plan.end_offset = *restart;
         return {};
     }
@@ -150,7 +152,7 @@ void Truncations::attempt() {
             x_log.durability().note_dropped_epoch();
         }
         end({});
-    } else if (const auto restart = restart_offset(x_log.segments(), end_offset)) {
+    } else if (const auto restart = restart_offset(x_log.segments(), x_log.config(), end_offset)) {
         end(apply_truncation(x_log, {.end_offset = *restart}));
     } else {
         // The plan reads producer snapshots by their names, so these must be written first.

@@ -102,9 +102,11 @@ TEST_CASE("A compaction that is interrupted at any step leaves its reach, also a
 
 TEST_CASE("A crash while a compacted log is emptied leaves all that compaction has relied on") {
     const std::int64_t start = GENERATE(0, 5);
+    const std::int64_t reach = GENERATE(0, 30);
     for (int steps = 0, left = -1; left < 0; ++steps) {
         Replica own;
-        own.log().parts().segments().set_compaction_reach(30);
+        own.assign(reach == 0, false);
+        own.log().parts().segments().set_compaction_reach(reach);
         REQUIRE(own.log().advance_log_start_offset(start));
         own.fill(10);
         left = steps;
@@ -115,10 +117,10 @@ TEST_CASE("A crash while a compacted log is emptied leaves all that compaction h
         own.stop(false);
         own.files.set_fault(nullptr);
         own.start();
-        CAPTURE(start, steps);
+        CAPTURE(start, reach, steps);
         const std::int64_t end = own.log().log_end_offset();
         REQUIRE(own.log().log_start_offset() <= start);
-        REQUIRE((end <= start || (end >= 30 && own.log().compaction_reach() == 30)));
+        REQUIRE((end <= start || (end == 45 && own.log().compaction_reach() >= reach)));
     }
 }
 
