@@ -103,6 +103,7 @@ class IndexRepair {
         // Markers may be lost in damage, and then the stored entries know better.
         const std::int64_t unread = x_producers.state().last_unread();
         x_last_unread = std::max(x_last_unread, unread);
+        found = merge_aborts(irreplaceable_aborts(x_log, x_producers, stored), found);
         found = unread >= 0 ? merge_aborts(stored, found) : merge_aborts(found, stored);
         if (is_damaged || found.size() != stored.size()) {
             log_warning("log", "{} was missing or damaged, and is built again with {} entries",
@@ -155,6 +156,15 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
     std::ranges::set_union(preferred, others, std::back_inserter(merged), {},
                            &AbortedEntry::last_offset, &AbortedEntry::last_offset);
     return merged;
+}
+
+std::vector<AbortedEntry> irreplaceable_aborts(const LogParts& log, const ProducerReplay& producers,
+                                               std::vector<AbortedEntry> stored) {
+    const std::int64_t first = log.segments().begin()->first;
+    std::erase_if(stored, [&](const AbortedEntry& entry) {
+        return entry.first_offset >= first || producers.snapshots().contains(first);
+    });
+    return stored;
 }
 
 Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers,

@@ -155,6 +155,15 @@ Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
                                  fmt::format("below offset {}", first),
                                  "they exceed the local retention"});
     const Status dropped = [&]() -> Status {
+        // Without the dropped segments, only one snapshot could rebuild the aborts that began there.
+        for (auto at = segments.floor(first); at != segments.end(); ++at) {
+            if (const TxnIndex& index = at->second->txn_index();
+                index.count() > 0 && !at->second->synced()) {
+                TRY(parts.queue()->run([file = index.file()](runtime::FileSystem&) {
+                    return as_failed_sync(file->sync_written());
+                }));
+            }
+        }
         TRY(parts.tier().write_mark({segments.start_offset(), first}));
         return drop_segments_below(parts, first);
     }();

@@ -103,11 +103,15 @@ struct SegmentScan {
             has_batch_behind_fault = true;
         }
         const bool may_lack_markers = producers.state().last_unread() >= 0 || is_at_damage();
-        if (!may_lack_markers || !aborted_before || aborted_before->empty()) {
-            return {};
+        std::vector<AbortedEntry> kept = aborted_before.value_or(std::vector<AbortedEntry>{});
+        if (!may_lack_markers) {
+            kept = irreplaceable_aborts(log, producers, std::move(kept));
+            std::erase_if(kept,
+                          [&](const auto& entry) { return entry.last_offset >= next_offset; });
         }
-        return segment.txn_index().replace(
-            merge_aborts(*aborted_before, TRY(segment.txn_index().all())));
+        return kept.empty() ? Status{}
+                            : segment.txn_index().replace(
+                                  merge_aborts(kept, TRY(segment.txn_index().all())));
     }
 
     Status walk_on() {

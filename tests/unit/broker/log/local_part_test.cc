@@ -1,6 +1,7 @@
 // A log whose beginning lies in a bucket. These tests stand in for the bucket with saved bytes.
 #include "broker/log/partition/local_part.h"
 
+#include "broker/log/format/file_names.h"
 #include "broker/log/format/tier_mark.h"
 #include "broker/log/partition/record_reader.h"
 #include "broker/log/partition/returned_segment.h"
@@ -123,6 +124,33 @@ TEST_CASE("Nothing is uploaded or dropped behind an open transaction, or during 
     t.log->set_config(t.config);
     REQUIRE(t.drop(23));
     REQUIRE(t.log->local_start_offset() == 20);
+}
+
+TEST_CASE("An abort that began in the bucket outlives a power failure and a lost snapshot") {
+    const bool continues = GENERATE(false, true);
+    const bool is_closed = GENERATE(false, true);
+    Tiered t;
+    REQUIRE(append(*t.log, make_batch({}, {8, 0, 0, true}), 4).ok());
+    REQUIRE(t.log->parts().roller().roll());
+    REQUIRE((!continues || append(*t.log, make_batch({}, {8, 0, 1, true}), 4).ok()));
+    REQUIRE(append(*t.log, make_marker(8, 0, false), 4, AppendOrigin::coordinator).ok());
+    if (is_closed) {
+        REQUIRE(t.log->parts().roller().roll());
+        REQUIRE(append(*t.log, make_batch(), 4).ok());
+    }
+    t.log->durability().sync_soon();
+    t.settle();
+    const std::int64_t end = t.log->log_end_offset();
+    t.log->set_high_watermark(end);
+    REQUIRE(t.drop(23));
+    REQUIRE(t.log->local_start_offset() == 23);
+    REQUIRE(t.files.remove("/logs/t-0/" + segment_file_name(23, kSnapshotSuffix)));
+    (void)t.files.remove("/logs/t-0/" + segment_file_name(23, kOffsetIndexSuffix));
+    REQUIRE(t.files.sync_directory("/logs/t-0"));
+    t.restart(end);
+    const auto aborts = t.log->parts().segments().at(23).txn_index().all().value();
+    REQUIRE(aborts.size() == 1);
+    REQUIRE(aborts[0].first_offset == 22);
 }
 
 TEST_CASE("A crash at any step of a local deletion leaves no gap and keeps the start") {
