@@ -284,21 +284,38 @@ Job<CommandResponse> order_restore(ControlContext& context, archive::Command com
         announced = co_await announce_order(context, order);
     }
     CO_TRY(announced);
+    // The cached record may lack an earlier try of this command, whose answer was lost.
+    std::optional<CommandResponse> earlier;
+    bool is_pin_needed = false;
     const Status stored =
         co_await context.watch.change(context.znodes, [&](auto& record) -> Status {
+            earlier.reset();
+            is_pin_needed = std::ranges::any_of(record.restores, [&](const auto& other) {
+                return state_of(other) != RestoreState::failed &&
+                       other.new_topic_id == order.new_topic_id && cut_of(other) == cut_of(order);
+            });
+            if (const kafka::RestoreOrder* running = TRY(find_running(record, command))) {
+                earlier = {.restore_id = running->id, .cut = cut_of(*running).summary()};
+                return {};
+            }
             TRY(check_target(services, command));
             return add_order(record, order);
         });
-    if (!stored && stored.error().code == Errc::invalid_argument && !order.terms.is_read_only) {
+    const bool is_dropped =
+        stored ? earlier.has_value() : stored.error().code == Errc::invalid_argument;
+    if (is_dropped && !is_pin_needed && !order.terms.is_read_only) {
         const archive::Backup backup = CO_TRY(source_backup(context.broker, order.source));
         CO_TRY(co_await backup.unpin(pin_of(order, services.cluster_id, false)));
     }
-    if (server::was_lost(server::zk_code_of(stored))) {
+    if (!earlier && server::was_lost(server::zk_code_of(stored))) {
         events::Event event = restore_event(order, by);
         event.what += ", but the coordinators have not confirmed that";
         services.events.emit(std::move(event));
     }
     CO_TRY(stored);
+    if (earlier) {
+        co_return std::move(*earlier);
+    }
     services.events.emit(restore_event(order, by));
     co_return CommandResponse{
         .restore_id = order.id, .cut = cut_of(order).summary(), .notes = order.report};
