@@ -22,7 +22,9 @@ Status check_has_batches(const LogImage& log, const LogImage& of, std::int64_t e
     for (const auto& [base, bytes] : of.batches) {
         const auto found = log.batches.find(base);
         const bool is_due = base < end && view_of(bytes).next_offset().value() > log.start;
-        if (is_due && (found == log.batches.end() || found->second != bytes)) {
+        // A broker passes over an empty batch that would be a consumer's whole answer.
+        const bool may_lack = view_of(bytes).record_count() == 0;
+        if (is_due && (found == log.batches.end() ? !may_lack : found->second != bytes)) {
             return difference(log, base, complaint);
         }
     }
