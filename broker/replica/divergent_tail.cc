@@ -45,8 +45,7 @@ bool must_start_anew(const Partition& partition, TailVerdict verdict, std::int64
         log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset();
     const bool may_lack_values =
         new_end < log.compaction_reach() || (is_compacted && verdict == TailVerdict::set_aside);
-    return may_lack_values && log.config().mirror == log::MirrorRole::none &&
-           new_end > log.log_start_offset() && new_end < log.log_end_offset() &&
+    return may_lack_values && new_end > log.log_start_offset() && new_end < log.log_end_offset() &&
            std::ranges::count(partition.leadership().isr, broker_id) == 0;
 }
 
