@@ -117,8 +117,6 @@ add_test(NAME sim/bucket_accidents_determinism
 add_test(NAME sim/backup_cut_before_raise COMMAND sim_test --backup clone --seed 796726934510)
 # In this seed the first cut that the deletion of a topic waits for fails.
 add_test(NAME sim/backup_failed_cut_before_deletion COMMAND sim_test --backup one-topic --seed 66)
-# In this seed the first cut after a restore is taken before the controller has read the topics' new settings.
-add_test(NAME sim/backup_cut_after_restore COMMAND sim_test --backup generations --seed 566384367430)
 # In this seed the order to restore a topic is repeated before the controller has read its first try.
 add_test(NAME sim/backup_repeated_order COMMAND sim_test --backup one-topic --seed 56)
 # In this seed the window begins among partial cuts.

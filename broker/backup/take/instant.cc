@@ -37,25 +37,11 @@ std::ptrdiff_t count_answered(const Bodies& bodies) {
                                  [](const auto& entry) { return entry.second.has_value(); });
 }
 
-// The cached settings keep the mark of a restore for a while after clients may write to the topic.
-bool is_being_restored(const ControlContext& context, const std::string& name,
-                       const kafka::Uuid& id) {
-    const std::string mark =
-        value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),
-                 std::string(settings::kRestoreSetting), "");
-    if (mark.empty()) {
-        return false;
-    }
-    // The restore of one topic can have the same mark as an earlier one of the whole cluster.
+// The restore of one topic can have the same mark as an earlier one of the whole cluster.
+const kafka::RestoreOrder* restore_of(const ControlContext& context, const kafka::Uuid& topic_id) {
     const kafka::RestoreOrder* order =
-        find_by(context.watch.value().restores, id, &kafka::RestoreOrder::new_topic_id);
-    order = order != nullptr ? order : context.watch.last_whole();
-    if (order == nullptr || mark != std::to_string(order->epoch_floor)) {
-        return true;
-    }
-    const RestoreState state = state_of(*order);
-    return state != RestoreState::opening && state != RestoreState::unconfirmed &&
-           state != RestoreState::done;
+        find_by(context.watch.value().restores, topic_id, &kafka::RestoreOrder::new_topic_id);
+    return order != nullptr ? order : context.watch.last_whole();
 }
 
 // A partition that is being moved has the old and the new replicas. Their brokers join `keys`.
@@ -79,7 +65,11 @@ std::vector<archive::KnownTopic> known_topics(const ControlContext& context,
             topic.replica_count = static_cast<std::int16_t>(
                 std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
         }
-        topic.is_left_out = is_being_restored(context, name, cached.id);
+        const std::string mark =
+            value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),
+                     std::string(settings::kRestoreSetting), "");
+        topic.is_left_out =
+            !mark.empty() && is_being_restored(mark, restore_of(context, cached.id));
     }
     return topics;
 }
@@ -105,6 +95,15 @@ std::vector<archive::KnownTopic> merge_topics(std::vector<archive::KnownTopic> b
 }
 
 }  // namespace
+
+bool is_being_restored(std::string_view mark, const kafka::RestoreOrder* order) {
+    if (order == nullptr || mark != std::to_string(order->epoch_floor)) {
+        return true;
+    }
+    const RestoreState state = state_of(*order);
+    return state != RestoreState::opening && state != RestoreState::unconfirmed &&
+           state != RestoreState::done;
+}
 
 Job<HeldInstant> hold_cluster(ControlContext& context) {
     Bodies brokers;
