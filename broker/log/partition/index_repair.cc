@@ -92,18 +92,11 @@ class IndexRepair {
         const bool is_transactional = TRY(has_transactions());
         TRY(set_producers_at(segment.base_offset()));
         std::vector<AbortedEntry> found;
-        SegmentWalk walk(segment);
-        walk.on_damage([&](std::int64_t first, std::int64_t) { x_producers.note_unread(first); });
-        while (const auto header = TRY(walk.next())) {
-            if (const auto aborted = TRY(x_producers.apply(walk.cursor(), *header))) {
-                found.push_back(*aborted);
-            }
-        }
+        TRY(x_producers.replay(segment.base_offset(), end, &found));
         x_replayed_to = end;
         // Markers may be lost in damage, and then the stored entries know better.
         const std::int64_t unread = x_producers.state().last_unread();
         x_last_unread = std::max(x_last_unread, unread);
-        found = merge_aborts(irreplaceable_aborts(x_log, x_producers, stored), found);
         found = unread >= 0 ? merge_aborts(stored, found) : merge_aborts(found, stored);
         if (is_damaged || found.size() != stored.size()) {
             log_warning("log", "{} was missing or damaged, and is built again with {} entries",
@@ -156,15 +149,6 @@ std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferre
     std::ranges::set_union(preferred, others, std::back_inserter(merged), {},
                            &AbortedEntry::last_offset, &AbortedEntry::last_offset);
     return merged;
-}
-
-std::vector<AbortedEntry> irreplaceable_aborts(const LogParts& log, const ProducerReplay& producers,
-                                               std::vector<AbortedEntry> stored) {
-    const std::int64_t first = log.segments().begin()->first;
-    std::erase_if(stored, [&](const AbortedEntry& entry) {
-        return entry.first_offset >= first || producers.snapshots().contains(first);
-    });
-    return stored;
 }
 
 Result<std::int64_t> repair_indexes(LogParts& log, ProducerReplay& producers,

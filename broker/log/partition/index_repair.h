@@ -16,10 +16,6 @@ Result<std::optional<std::vector<AbortedEntry>>> read_sound_aborts(const Segment
 // All entries of both in the order of their markers. Of two for one marker the preferred one stays.
 std::vector<AbortedEntry> merge_aborts(const std::vector<AbortedEntry>& preferred,
                                        const std::vector<AbortedEntry>& others);
-// The stored entries that no replay can find: their transactions began below the first segment,
-// whose snapshot is lost. The records of a tiered log are still served from there.
-std::vector<AbortedEntry> irreplaceable_aborts(const LogParts& log, const ProducerReplay& producers,
-                                               std::vector<AbortedEntry> stored);
 
 // Checks the segments before `last`, and leaves the producer state undefined. is_untouched: no file
 // has come or gone since a clean shutdown. Returns the last offset of damage across which a

@@ -198,7 +198,13 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
                      Random& random) {
     const std::vector<EpochStart> stored_epochs = log.epochs().entries();
     LogView view = log.view_while_loading();
-    ProducerReplay producers(view, content.snapshots, true);
+    if (!hints.is_untouched && (log.tier().is_marked() || log.tier().guess())) {
+        ProducerReplay first(view, content.snapshots, false);
+        if (const auto bytes = TRY(first.remake_first_snapshot())) {
+            TRY(log.producers().store_snapshot(log.segments().begin()->first, *bytes));
+        }
+    }
+    ProducerReplay producers(view, log.producers().snapshots(), true);
     const std::int64_t last_unread = TRY(repair_indexes(
         log, producers, content,
         hints.clean ? log.segments().end() : first_to_recover(log, bounds_of(log, hints)),

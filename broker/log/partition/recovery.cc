@@ -68,6 +68,7 @@ struct SegmentScan {
     std::optional<BatchFault> fault = std::nullopt;  // where the scan has stopped before the end
     bool has_batch_behind_fault = false;
     std::optional<BatchHeader> last_taken = std::nullopt;
+    std::vector<AbortedEntry> aborts = {};
 
     // Whether the scan has stopped at a fault that no crash explains.
     bool is_at_damage() const {
@@ -76,9 +77,7 @@ struct SegmentScan {
 
     // Damage in synced records is passed over when an intact batch follows it.
     Status run() {
-        const auto aborted_before = TRY(read_sound_aborts(segment, offset_limit));
         TRY(segment.reset_indexes());
-        TRY(segment.txn_index().reset());
         TRY(walk_on());
         std::optional<BatchFault> first_fault;  // since the last batch that was taken
         while (fault) {
@@ -102,16 +101,22 @@ struct SegmentScan {
             fault = first_fault;
             has_batch_behind_fault = true;
         }
-        const bool may_lack_markers = producers.state().last_unread() >= 0 || is_at_damage();
-        std::vector<AbortedEntry> kept = aborted_before.value_or(std::vector<AbortedEntry>{});
-        if (!may_lack_markers) {
-            kept = irreplaceable_aborts(log, producers, std::move(kept));
-            std::erase_if(kept,
-                          [&](const auto& entry) { return entry.last_offset >= next_offset; });
+        return store_aborts();
+    }
+
+    // Damage can hide markers. The stored entries are then their only trace, which a crash must leave.
+    Status store_aborts() {
+        TxnIndex& index = segment.txn_index();
+        const auto stored =
+            TRY(read_sound_aborts(segment, offset_limit)).value_or(std::vector<AbortedEntry>{});
+        if (!stored.empty() && (producers.state().last_unread() >= 0 || is_at_damage())) {
+            return index.replace(merge_aborts(stored, aborts));
         }
-        return kept.empty() ? Status{}
-                            : segment.txn_index().replace(
-                                  merge_aborts(kept, TRY(segment.txn_index().all())));
+        TRY(index.reset());
+        for (const AbortedEntry& entry : aborts) {
+            TRY(index.append(entry));
+        }
+        return {};
     }
 
     Status walk_on() {
@@ -182,7 +187,7 @@ struct SegmentScan {
         TRY(take_epoch(cursor, header));
         last_taken = header;
         if (const auto aborted = TRY(producers.apply(cursor, header))) {
-            TRY(segment.txn_index().append(*aborted));
+            aborts.push_back(*aborted);
         }
         next_offset = header.next_offset();
         position = cursor.position();

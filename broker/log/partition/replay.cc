@@ -79,6 +79,26 @@ Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
     return decoded;
 }
 
+Result<ProducerState> find_aborted_below(std::int64_t offset, std::span<const TxnIndex> indexes) {
+    ProducerState producers;
+    std::set<std::int64_t> opened;  // a damaged index can repeat an offset
+    for (const TxnIndex& index : indexes) {
+        const auto entries = index.all();
+        if (!entries && entries.error().code != Errc::malformed) {
+            return fail(entries.error());
+        }
+        for (const auto& [id, first, last, stable] :
+             entries.value_or(std::vector<AbortedEntry>{})) {
+            if (id >= 0 && first >= 0 && first < offset && last >= offset &&
+                producers.find(id) == nullptr && opened.insert(first).second) {
+                producers.restore(
+                    {.producer_id = id, .batches = {}, .transaction_first_offset = first});
+            }
+        }
+    }
+    return producers;
+}
+
 Result<std::optional<AbortedEntry>> replay_batch(ProducerState& producers, BatchCursor& cursor,
                                                  const BatchHeader& header) {
     if (decides_transaction(producers, header) && !TRY(cursor.confirm_checksum())) {
@@ -152,12 +172,28 @@ Result<std::int64_t> ProducerReplay::load_snapshot(std::int64_t offset) {
         }
         at = x_snapshots.erase(at);
     }
+    if (log.segments.has_remote_part()) {
+        std::vector<TxnIndex> indexes(log.later_aborts.begin(), log.later_aborts.end());
+        for (const auto& [base_offset, segment] : log.segments) {
+            indexes.push_back(segment->txn_index());
+        }
+        x_state = TRY(find_aborted_below(log.segments.begin()->first, indexes));
+    }
     return log.segments.start_offset();
 }
 
-Status ProducerReplay::replay(std::int64_t from, std::int64_t end_offset) {
-    const auto apply_one = [this](BatchCursor& cursor, const BatchHeader& header) -> Status {
-        TRY(apply(cursor, header));
+Result<std::optional<Bytes>> ProducerReplay::remake_first_snapshot() {
+    const std::int64_t first = x_view.segments().begin()->first;
+    const bool is_needed = TRY(load_snapshot(first)) < first && x_state.has_open_transaction();
+    return is_needed ? std::optional(encode_producer_snapshot(x_state)) : std::nullopt;
+}
+
+Status ProducerReplay::replay(std::int64_t from, std::int64_t end_offset,
+                              std::vector<AbortedEntry>* aborts) {
+    const auto apply_one = [&](BatchCursor& cursor, const BatchHeader& header) -> Status {
+        if (const auto aborted = TRY(apply(cursor, header)); aborted && aborts != nullptr) {
+            aborts->push_back(*aborted);
+        }
         return {};
     };
     x_state.note_unread(TRY(visit_batches(x_view, from, end_offset, apply_one)));

@@ -14,6 +14,9 @@ inline constexpr std::int64_t kRecentOffsets = 2'000;
 // Errors: io_error and busy, which say nothing about the file; all others mean that it is unusable.
 Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
                                              const std::string& directory, std::int64_t offset);
+// A state in which those transactions are open that began below the offset, and that the indexes list
+// as aborted behind it. A tiered log still serves their records, and no replay finds them.
+Result<ProducerState> find_aborted_below(std::int64_t offset, std::span<const TxnIndex> indexes);
 // Applies the batch that the cursor returned last. Returns the transaction that it aborts, if any.
 Result<std::optional<AbortedEntry>> replay_batch(ProducerState& producers, BatchCursor& cursor,
                                                  const BatchHeader& header);
@@ -39,12 +42,16 @@ class ProducerReplay {
 
     // Begins again at the newest snapshot at or below the offset, and returns where that is.
     Result<std::int64_t> load_snapshot(std::int64_t offset);
+    // Returns a snapshot for the first segment if that is lost and aborted transactions began in the
+    // bucket. It must be stored before their entries leave the indexes.
+    Result<std::optional<Bytes>> remake_first_snapshot();
     // Sets the state to that at an offset: the newest snapshot, and the batches behind it.
     Status rebuild(std::int64_t end_offset);
     // The same, and adds the batches before the last one of each producer if they are recent.
     Status rebuild_with_recent(std::int64_t end_offset);
-    // Applies the batches of [from, end_offset).
-    Status replay(std::int64_t from, std::int64_t end_offset);
+    // Applies the batches of [from, end_offset), and can collect the transactions that they abort.
+    Status replay(std::int64_t from, std::int64_t end_offset,
+                  std::vector<AbortedEntry>* aborts = nullptr);
     Result<std::optional<AbortedEntry>> apply(BatchCursor& cursor, const BatchHeader& header) {
         return replay_batch(x_state, cursor, header);
     }

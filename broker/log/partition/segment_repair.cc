@@ -252,7 +252,7 @@ void SegmentRepair::plan_final_cut(LogParts& log, Next next) {
         copies.put(damaged);  // the log must not take over what was found in the new files
         return planned;
     };
-    look_up(log, {.last_offset = damaged().facts.base_offset}, plan,
+    look_up(log, {.last_offset = damaged().facts.base_offset, .with_aborted = true}, plan,
             [self = shared_from_this(), next](const Status& status) {
                 self->go_on(status ? Result<bool>(true) : fail(status.error()), nullptr, next);
             });

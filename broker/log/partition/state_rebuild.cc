@@ -44,19 +44,29 @@ StateRebuild::StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, boo
       x_repaired(std::move(repaired)),
       x_is_last(is_last),
       x_log_start(log.segments().start_offset()),
+      x_first(log.segments().begin()->first),
       x_high_watermark(log.segments().high_watermark()),
       x_may_have_gaps(log.config().cleanup_compact || log.segments().cleaned_to()),
       x_is_tiered(log.config().is_tiered()),
       x_has_passed_log_start(log.segments().start_offset() <= x_repaired->base_offset()) {
     x_repaired->txn_index() = log.segments().at(x_repaired->base_offset()).txn_index();
-    for (const auto& [producer_id, producer] : log.producers().state().producers()) {
-        if (producer.transaction_first_offset) {
-            x_open_in_log.insert(*producer.transaction_first_offset);
-        } else if (!producer.batches.empty() &&
-                   producer.batches.back().last_offset < log.segments().begin()->first) {
-            // No replay finds it, and the first snapshot may have gone with its segment.
+    for (ProducerEntry producer : log.producers().state().producers() | std::views::values) {
+        const auto open = producer.transaction_first_offset;
+        if (open) {
+            x_open_in_log.insert(*open);
+            std::erase_if(producer.batches,
+                          [&](const auto& batch) { return batch.last_offset >= x_first; });
+        }
+        // No replay finds these, and the first snapshot may be lost.
+        if (open ? *open < x_first
+                 : !producer.batches.empty() && producer.batches.back().last_offset < x_first) {
             x_producers.begin_epoch(log.producers().state().cut_over() * kCutOverStep);
             x_producers.restore(producer);
+        }
+    }
+    for (const auto& [base_offset, segment] : log.segments()) {
+        if (x_log_start < x_first) {
+            x_txn_indexes.push_back(segment->txn_index());
         }
     }
     look_at(log);
@@ -106,13 +116,27 @@ Status StateRebuild::begin() {
             break;
         }
     }
+    const ProducerState aborted = TRY(find_aborted_below(x_first, x_txn_indexes));
+    for (const auto& [producer_id, producer] : aborted.producers()) {
+        const ProducerEntry* known = x_producers.find(producer_id);
+        ProducerEntry entry = known != nullptr ? *known : producer;
+        if (x_from < x_first && !x_open_in_log.contains(*producer.transaction_first_offset) &&
+            (known == nullptr || !known->transaction_first_offset)) {
+            entry.transaction_first_offset = producer.transaction_first_offset;
+            x_producers.restore(std::move(entry));
+        }
+    }
     // Since the snapshot was written, compaction may have removed a whole transaction that it has
     // as open. So the walk begins where the first of them did.
     std::int64_t first_offset = x_from;
     for (const auto& [producer_id, producer] : x_producers.producers()) {
-        if (x_may_have_gaps && producer.transaction_first_offset) {
+        const auto open = producer.transaction_first_offset;
+        const bool is_in_bucket =
+            x_log_start < x_first && open && *open < x_first &&
+            (x_open_in_log.contains(*open) || aborted.find(producer_id) != nullptr);
+        if (x_may_have_gaps && open && !is_in_bucket) {
             x_unconfirmed.insert(producer_id);
-            first_offset = std::min(first_offset, *producer.transaction_first_offset);
+            first_offset = std::min(first_offset, *open);
         }
     }
     const auto behind = x_segments.upper_bound(first_offset);

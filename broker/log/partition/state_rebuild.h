@@ -48,11 +48,12 @@ class StateRebuild {
     const std::shared_ptr<Segment> x_repaired;
     const bool x_is_last;
     const std::int64_t x_log_start;
+    const std::int64_t x_first;  // the base offset of the first segment
     const std::int64_t x_high_watermark;
     const bool x_may_have_gaps;
     const bool x_is_tiered;
-    std::set<std::int64_t>
-        x_open_in_log;  // first offsets of the transactions that the log has open
+    std::set<std::int64_t> x_open_in_log;  // the first offsets of its open transactions
+    std::vector<TxnIndex> x_txn_indexes;   // empty unless the log has a remote part
 
     SegmentMap x_segments;  // copies
     std::set<std::int64_t> x_stored_snapshots;

@@ -57,6 +57,10 @@ Status drop_segments_behind(LogParts& log, std::int64_t base_offset) {
 Status cut_files(LogParts& log, TruncationPlan plan) {
     const std::int64_t new_end = plan.end_offset;
     log.durability().leave_journal(new_end);
+    if (const std::int64_t first = log.segments().begin()->first; plan.first_snapshot) {
+        TRY(log.producers().store_snapshot(first, *plan.first_snapshot));
+        plan.snapshots.insert(first);
+    }
     if (log.tier().is_marked() && new_end < log.segments().start_offset()) {
         TRY(log.tier().write_mark({new_end, log.segments().begin()->first}));
     }

@@ -60,24 +60,6 @@ Result<TruncationPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::in
     return fail(segment.note_damage(*found.fault));
 }
 
-// The aborted transactions whose markers lie in a segment below an offset.
-Result<std::vector<AbortedEntry>> find_aborted(ProducerReplay& producers, Segment& segment,
-                                               std::int64_t end_offset) {
-    TRY(producers.rebuild(segment.base_offset()));
-    producers.note_replicated(segment.base_offset());
-    std::vector<AbortedEntry> found;
-    SegmentWalk walk(segment);
-    while (const auto header = TRY(walk.next())) {
-        if (header->base_offset >= end_offset) {
-            break;
-        }
-        if (const auto aborted = TRY(producers.apply(walk.cursor(), *header))) {
-            found.push_back(*aborted);
-        }
-    }
-    return found;
-}
-
 }  // namespace
 
 Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
@@ -93,9 +75,14 @@ Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last
     const Snapshots& all = view.source().snapshots;
     ProducerReplay producers(view, {all.begin(), all.upper_bound(std::min(new_end, last_snapshot))},
                              false);
+    if (view.segments().has_remote_part()) {
+        plan.first_snapshot = TRY(producers.remake_first_snapshot());
+    }
     TxnIndex& stored = at->second->txn_index();
     if (const auto entries = stored.all(); !entries && entries.error().code == Errc::malformed) {
-        plan.aborted = TRY(find_aborted(producers, *at->second, new_end));
+        TRY(producers.rebuild(at->first));
+        producers.note_replicated(at->first);
+        TRY(producers.replay(at->first, new_end, &plan.aborted.emplace()));
         stored = TxnIndex(stored.file(), 0);  // only in the view
     }
     TRY(producers.rebuild_with_recent(new_end));
@@ -169,6 +156,7 @@ void Truncations::plan() {
     look_up(
         x_log,
         {.last_offset = x_order->end_offset,
+         .with_aborted = true,
          .is_wanted = [order = std::weak_ptr(x_order)] { return !order.expired(); }},
         [plan, end_offset = x_order->end_offset](LogView& view) {
             return plan_truncation(view, end_offset, kNoLimit, *plan);

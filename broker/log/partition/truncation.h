@@ -21,6 +21,7 @@ struct TruncationPlan {
     bool is_behind_damage = false;  // the reason why planning has failed
     // The transaction index of the active segment, if the stored one cannot be read.
     std::optional<std::vector<AbortedEntry>> aborted = std::nullopt;
+    std::optional<Bytes> first_snapshot = std::nullopt;  // see remake_first_snapshot
 };
 
 // Runs on a view that begins with the first segment of the log. Snapshots above last_snapshot are

@@ -23,7 +23,8 @@ Job<> prepare_state(Catalog& catalog, Export source, std::int64_t offset) {
         co_return {};
     }
     const auto rebuild = [source](log::LogView& view) { return source->rebuild_state(view); };
-    co_return co_await catalog.look_up({.last_offset = last, .is_large = true}, rebuild);
+    co_return co_await catalog.look_up(
+        {.last_offset = last, .is_large = true, .with_aborted = true}, rebuild);
 }
 
 Job<SharedBytes> read_part(Catalog& catalog, Export source) {
