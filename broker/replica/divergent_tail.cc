@@ -34,19 +34,30 @@ std::string stray_folder_of(const Partition& partition) {
                               log::stray_folder_name(partition.id(), kafka::Uuid::make(random)));
 }
 
-// Whether compaction may have removed values because of records or commit markers from new_end on.
-// Such a replica would join the ISR without those values, so it copies the leader's whole log. A
-// member of the ISR can be elected at any time, and must not be empty then.
-bool must_start_anew(const Partition& partition, TailVerdict verdict, std::int64_t new_end,
-                     std::int32_t broker_id) {
+Tail tail_of(const Partition& partition, ReplicaSet& replicas, const Follower::Cut& cut) {
     const log::PartitionLog& log = partition.log();
-    // The reach covers neither later markers nor what another replica had compacted before the copy.
-    const bool is_compacted =
-        log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset();
-    const bool may_lack_values =
-        new_end < log.compaction_reach() || (is_compacted && verdict == TailVerdict::set_aside);
-    return may_lack_values && new_end > log.log_start_offset() && new_end < log.log_end_offset() &&
-           std::ranges::count(partition.leadership().isr, broker_id) == 0;
+    const std::int32_t epoch = partition.leadership().leader_epoch;
+    const std::int32_t last_epoch = log.epochs().epoch_at(log.log_end_offset() - 1);
+    return {
+        .first = std::max(cut.end, log.log_start_offset()),
+        .high_watermark = log.high_watermark(),
+        .end = log.log_end_offset(),
+        .last_epoch = last_epoch,
+        .is_in_sync = partition.may_be_in_sync(),
+        .has_crashed = !partition.has_fresh_watermark() &&
+                       !replicas.mover().directory_of(partition.id())->was_clean(),
+        .is_mirror = log.config().mirror != log::MirrorRole::none,
+        .is_held = log.config().is_retention_held,
+        .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
+                            cut.leader_epoch_end >= log.high_watermark(),
+        .is_probed = cut.is_probed,
+        .log_start = log.log_start_offset(),
+        .compaction_reach = log.compaction_reach(),
+        .is_compacted =
+            log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset(),
+        .is_suspect = log.is_suspect(),
+        .has_missed_cut_over = epoch / log::kCutOverStep >
+                               std::max(last_epoch, partition.fetched_epoch()) / log::kCutOverStep};
 }
 
 }  // namespace
@@ -80,6 +91,11 @@ void truncate_replica(Partition& partition, std::int64_t new_end, const events::
                     });
 }
 
+bool is_outdated_copy(const Partition& partition, ReplicaSet& replicas) {
+    const Follower::Cut at_end{.end = partition.log().log_end_offset()};
+    return must_start_anew(tail_of(partition, replicas, at_end), TailVerdict::truncate);
+}
+
 std::int64_t DivergentTail::kept_records() const {
     const log::PartitionLog& log = x_partition.log();
     return log.high_watermark() -
@@ -89,53 +105,36 @@ std::int64_t DivergentTail::kept_records() const {
 std::optional<std::int64_t> DivergentTail::permit(const Follower::Cut& cut,
                                                   const ElectionInquiry& inquire,
                                                   Follower& follower) {
-    const TailVerdict verdict = judge(cut);
+    if (x_elections && x_elections->leader_epoch < x_partition.leadership().leader_epoch) {
+        x_elections.reset();
+    }
+    const Tail tail = tail_of(x_partition, x_replicas, cut);
+    const TailVerdict verdict = judge_tail(tail, x_elections);
     if (verdict == TailVerdict::probe) {
         follower.probe(cut);
         return std::nullopt;
     }
     x_retry_at = std::max(x_retry_at, now() + kTailWorkPause);
-    const auto new_end = act_on(verdict, cut, inquire);
+    const auto new_end = act_on(tail, verdict, cut, inquire);
     if (!new_end) {
         follower.failed(x_retry_at);
     }
     return new_end;
 }
 
-TailVerdict DivergentTail::judge(const Follower::Cut& cut) {
-    const log::PartitionLog& log = x_partition.log();
-    const Leadership& leadership = x_partition.leadership();
-    if (x_elections && x_elections->leader_epoch < leadership.leader_epoch) {
-        x_elections.reset();
-    }
-    return judge_tail(
-        {.first = std::max(cut.end, log.log_start_offset()),
-         .high_watermark = log.high_watermark(),
-         .end = log.log_end_offset(),
-         .last_epoch = log.epochs().epoch_at(log.log_end_offset() - 1),
-         .is_in_sync = std::ranges::count(leadership.isr, x_replicas.surroundings().broker_id) > 0,
-         .has_crashed = !x_partition.has_fresh_watermark() &&
-                        !x_replicas.mover().directory_of(x_partition.id())->was_clean(),
-         .is_mirror = log.config().mirror != log::MirrorRole::none,
-         .is_held = log.config().is_retention_held,
-         .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
-                             cut.leader_epoch_end >= log.high_watermark(),
-         .is_probed = cut.is_probed},
-        x_elections);
-}
-
-std::optional<std::int64_t> DivergentTail::act_on(TailVerdict verdict, const Follower::Cut& cut,
+std::optional<std::int64_t> DivergentTail::act_on(const Tail& tail, TailVerdict verdict,
+                                                  const Follower::Cut& cut,
                                                   const ElectionInquiry& inquire) {
-    const log::PartitionLog& log = x_partition.log();
-    const bool is_whole =
-        must_start_anew(x_partition, verdict, cut.end, x_replicas.surroundings().broker_id);
+    const bool is_whole = must_start_anew(tail, verdict);
     if (verdict == TailVerdict::truncate) {
-        return is_whole ? set_aside(cut.end, true) : cut.end;
+        // The leader has all committed records then, and the source of a mirror has the others.
+        const bool is_spare = tail.is_mirror || tail.first >= tail.end;
+        return !is_whole ? cut.end : is_spare ? tail.log_start : set_aside(cut.end, true);
     }
     // As the leader, a replica with a lower start would serve deleted records again.
     if (verdict == TailVerdict::set_aside ||
         (verdict == TailVerdict::offer &&
-         (cut.leader_start > log.log_start_offset() || !ask_for_comparison(cut, 1)))) {
+         (cut.leader_start > tail.log_start || !ask_for_comparison(cut, 1)))) {
         return set_aside(cut.end, is_whole);
     }
     if (verdict == TailVerdict::keep) {

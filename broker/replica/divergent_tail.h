@@ -23,6 +23,10 @@ void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then);
 
+// Whether a follower that has been out of touch must start anew, although its leader has all of its
+// offsets. The leader may have cut its log and filled it again meanwhile.
+bool is_outdated_copy(const Partition& partition, ReplicaSet& replicas);
+
 class DivergentTail {
  public:
     // The partition owns this object.
@@ -39,9 +43,8 @@ class DivergentTail {
 
  private:
     Instant now() const { return x_replicas.surroundings().loop.now(); }
-    TailVerdict judge(const Follower::Cut& cut);
-    std::optional<std::int64_t> act_on(TailVerdict verdict, const Follower::Cut& cut,
-                                       const ElectionInquiry& inquire);
+    std::optional<std::int64_t> act_on(const Tail& tail, TailVerdict verdict,
+                                       const Follower::Cut& cut, const ElectionInquiry& inquire);
     void keep(const Follower::Cut& cut);
     // Returns whether a comparison of the logs may still elect this replica.
     bool ask_for_comparison(const Follower::Cut& cut, int times_max);

@@ -443,10 +443,13 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
         {found->second.offset, partition->log().end_of_epoch(diverging.epoch),
          partition->high_watermark()},
         x_runtime.loop.now());
-    if (std::holds_alternative<Follower::Append>(step)) {
-        append(*found, *partition, answer);
-    } else {
+    if (!std::holds_alternative<Follower::Append>(step)) {
         perform(step, *found, *partition);
+    } else if (!found->second.has_leader_start && answer.high_watermark > found->second.offset &&
+               is_outdated_copy(*partition, x_replicas)) {
+        cut_if_permitted(*found, *partition, {.end = found->second.offset});
+    } else {
+        append(*found, *partition, answer);
     }
     return true;
 }
@@ -454,13 +457,14 @@ bool Fetcher::take(const std::string& topic, const kafka::FetchResponse::Topic::
 void Fetcher::append(Entry& entry, Partition& partition,
                      const kafka::FetchResponse::Topic::Partition& answer) {
     std::size_t& refused_bytes = entry.second.refused_bytes;
-    if (refused_bytes == 0 && !answer.records.bytes.empty() &&
-        !partition.log().gate().has_room_for(answer.records.bytes,
-                                             space_use_of(partition, x_options.broker_id))) {
-        refused_bytes = answer.records.bytes.size();
+    const BytesView all = answer.records.bytes;
+    if (refused_bytes == 0 && !all.empty() &&
+        !partition.log().gate().has_room_for(all, space_use_of(partition, x_options.broker_id))) {
+        refused_bytes = all.size();
     }
     // Retention needs the leader's high watermark and log start to make room.
-    const BytesView sent = refused_bytes > 0 ? BytesView() : BytesView(answer.records.bytes);
+    const bool is_taken = refused_bytes == 0 && partition.admit_gaps(all, answer.high_watermark);
+    const BytesView sent = is_taken ? all : BytesView();
     if (!sent.empty() && !partition.log().gate().prepare()) {
         entry.second.awaits_log = true;  // the records are fetched again
         return;
@@ -517,9 +521,9 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
                (std::holds_alternative<Follower::StartAt>(step) ||
                 std::holds_alternative<Follower::StartFromBucket>(step))) {
         // The leader has deleted other records at these offsets.
-        cut_if_permitted(
-            entry, partition,
-            {.end = partition.divergent_tail()->kept_from(), .leader_committed = log::kNoLimit});
+        cut_if_permitted(entry, partition,
+                         {.end = partition.divergent_tail(x_replicas).kept_from(),
+                          .leader_committed = log::kNoLimit});
     } else if (const auto* start = std::get_if<Follower::StartAt>(&step)) {
         x_replicas.surroundings().events.emit(
             {kReplicaRestarted, events::of_partition(entry.first), "the replica starts anew",
@@ -543,11 +547,8 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
 }
 
 void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut) {
-    std::unique_ptr<DivergentTail>& tail = partition.divergent_tail();
-    if (tail == nullptr) {
-        tail = std::make_unique<DivergentTail>(partition, x_replicas);
-    }
-    if (const auto new_end = tail->permit(cut, x_options.inquire, entry.second.core)) {
+    DivergentTail& tail = partition.divergent_tail(x_replicas);
+    if (const auto new_end = tail.permit(cut, x_options.inquire, entry.second.core)) {
         truncate(partition, *new_end);
     }
 }

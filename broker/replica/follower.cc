@@ -129,4 +129,21 @@ TailVerdict judge_tail(const Tail& tail, const std::optional<PastElections>& ele
     return TailVerdict::keep;
 }
 
+bool must_start_anew(const Tail& tail, TailVerdict verdict) {
+    // A member of the ISR can be elected at any time, and must not be empty then.
+    if (tail.is_in_sync || tail.first <= tail.log_start) {
+        return false;
+    }
+    const bool is_moved = tail.is_mirror || tail.has_missed_cut_over;
+    if (tail.first >= tail.end) {
+        return tail.is_compacted && tail.is_suspect && is_moved;
+    }
+    // The reach covers neither later markers nor what was compacted before this replica copied it.
+    const bool is_in_doubt =
+        verdict == TailVerdict::offer || (tail.is_mirror && (tail.has_crashed || tail.is_suspect));
+    const bool may_be_relied_on =
+        verdict == TailVerdict::set_aside || (is_in_doubt && (tail.is_suspect || is_moved));
+    return tail.first < tail.compaction_reach || (tail.is_compacted && may_be_relied_on);
+}
+
 }  // namespace millrace::broker::replica

@@ -103,6 +103,11 @@ struct Tail {
     // The leader may lack their epoch only because compaction has left no record of it.
     bool may_be_compacted = false;
     bool is_probed = false;
+    std::int64_t log_start = 0;
+    std::int64_t compaction_reach = 0;  // of this replica's own cleaner
+    bool is_compacted = false;
+    bool is_suspect = false;  // so it may be an unfinished copy of what others had compacted
+    bool has_missed_cut_over = false;
 };
 struct PastElections {
     std::int32_t leader_epoch = -1;   // of the state that was read
@@ -120,5 +125,8 @@ enum class TailVerdict : std::uint8_t {
     keep   // the leader has lost them by accident
 };
 TailVerdict judge_tail(const Tail& tail, const std::optional<PastElections>& elections);
+// Whether compaction, here or elsewhere, may have removed values because of records or markers that
+// the leader lacks. The replica would join the ISR without them, so it copies the whole log again.
+bool must_start_anew(const Tail& tail, TailVerdict verdict);
 
 }  // namespace millrace::broker::replica

@@ -249,10 +249,29 @@ void Partition::check_followers() {
     }
 }
 
+bool Partition::admit_gaps(BytesView records, std::int64_t leader_high_watermark) {
+    if (!x_log.config().cleanup_compact || x_log.is_suspect() ||
+        leader_high_watermark <= x_log.log_end_offset()) {
+        return true;
+    }
+    for (std::int64_t next = x_log.log_end_offset();
+         const auto batch = log::parse_batch_header(records);) {
+        if (batch->base_offset > next || batch->record_count <= batch->last_offset_delta) {
+            x_log.set_suspect(true);
+            x_log.durability().await_checkpoints();
+            return false;
+        }
+        next = batch->next_offset();
+        records = records.subspan(std::min<std::size_t>(batch->size, records.size()));
+    }
+    return true;
+}
+
 log::AppendResult Partition::append_fetched(BytesView records, std::int64_t leader_high_watermark,
                                             const SharedBytes& owner, std::size_t checked_bytes) {
     x_tail.reset();
     x_has_fresh_watermark = true;
+    x_fetched_epoch = x_leadership.leader_epoch;
     log::AppendResult result;
     if (!records.empty()) {
         // Records can be deleted up to the middle of a batch, which the leader sends whole: a log without records begins with it.
@@ -285,6 +304,13 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
     }
     raise_high_watermark(std::min(leader_high_watermark, x_log.log_end_offset()));
     return result;
+}
+
+DivergentTail& Partition::divergent_tail(ReplicaSet& replicas) {
+    if (x_tail == nullptr) {
+        x_tail = std::make_unique<DivergentTail>(*this, replicas);
+    }
+    return *x_tail;
 }
 
 std::int64_t Partition::kept_records() const {

@@ -29,6 +29,7 @@ enum class Durability {
 
 class DivergentTail;
 class Partition;
+class ReplicaSet;
 
 // What the partitions of one broker have in common.
 struct Surroundings {
@@ -127,6 +128,9 @@ class Partition {
     }
     // Asks for that; News::stored tells when it is so.
     void store_soon();
+    // A follower that copies compacted records lacks values until it has caught up, so it becomes
+    // suspect first. Returns false if the records must be fetched again when that is stored.
+    bool admit_gaps(BytesView records, std::int64_t leader_high_watermark);
     // What the leader sent, with its high watermark. The error is that of the append.
     log::AppendResult append_fetched(BytesView records, std::int64_t leader_high_watermark,
                                      const SharedBytes& owner = {}, std::size_t checked_bytes = 0);
@@ -147,12 +151,20 @@ class Partition {
     void count_consumed(std::uint64_t bytes) { x_load.count_read(id(), bytes, leads()); }
     // Of a follower: records that its leader had committed at the last fetch and that are not here.
     std::int64_t follower_lag() const { return follows() ? x_follower_lag : 0; }
+    // The leader epoch of the last append_fetched, or -1.
+    std::int32_t fetched_epoch() const { return x_fetched_epoch; }
+    // The controller does not tell a follower when its leader changes the ISR, but the lag does.
+    bool may_be_in_sync() const {
+        return x_fetched_epoch == x_leadership.leader_epoch
+                   ? x_follower_lag == 0
+                   : std::ranges::count(x_leadership.isr, x_around.broker_id) > 0;
+    }
     // Of a follower: committed offsets that it keeps although its leader lacks them.
     std::int64_t kept_records() const;
     // False until it has led or followed since the start.
     bool has_fresh_watermark() const { return x_has_fresh_watermark; }
-    // Set by the fetcher when the log differs from the leader's, until it agrees again or leads.
-    std::unique_ptr<DivergentTail>& divergent_tail() { return x_tail; }
+    // It lives from the first call until the log agrees with the leader's again, or leads.
+    DivergentTail& divergent_tail(ReplicaSet& replicas);
 
     // Whether another replica has reported damage (damage_notices.h).
     bool is_needed_for_repair() const { return x_around.loop.now() < x_needed_until; }
@@ -207,6 +219,7 @@ class Partition {
     bool x_is_handing_over = false;
     bool x_is_deferred = false;  // it decides when the hold ends
     std::int64_t x_follower_lag = 0;
+    std::int32_t x_fetched_epoch = -1;
     std::int64_t x_told_end = 0;  // to those who wait for the log end
     std::int64_t x_told_stored = 0;
     std::shared_ptr<Watchers> x_watchers;

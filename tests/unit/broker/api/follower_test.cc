@@ -163,7 +163,9 @@ TEST_CASE("a follower keeps the records of an epoch that compaction has erased o
     const Bytes later = batch_at(6, 3, 1);
     kafka::FetchResponse diverging = world.answer(7);
     diverging.topics[0].partitions[0].diverging_epoch = {0, 6};
-    world.answers = {diverging, diverging, world.answer(7, later)};
+    // The first batch behind a gap is fetched twice, because the replica becomes suspect before it.
+    world.answers = {diverging, diverging, world.answer(7, later),
+                     diverging, diverging, world.answer(7, later)};
     world.follow();
     for (int i = 0; i < 10; ++i) {
         world.loop.advance(20ms);
@@ -172,6 +174,37 @@ TEST_CASE("a follower keeps the records of an epoch that compaction has erased o
     REQUIRE(world.asked.at(2).topics.at(0).partitions.at(0).fetch_offset == 2);
     REQUIRE(partition.log().log_end_offset() == 7);
     REQUIRE(partition.log().epochs().epoch_at(3) == 1);
+}
+
+TEST_CASE("an unfinished copy of a compacted mirror starts anew after an absence, and only then") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    const bool is_mirror = GENERATE(false, true);
+    partition.log().set_config(
+        {.compression = {},
+         .compression_level = {},
+         .cleanup_compact = true,
+         .mirror = is_mirror ? log::MirrorRole::read_only : log::MirrorRole::none});
+    REQUIRE(partition.append_fetched(batch_at(0, 0, 2), 2).ok());
+    partition.log().set_suspect(false);
+    const Bytes compacted = batch_at(6, 3, 1);
+    world.answers = {world.answer(20, compacted), world.answer(20, compacted)};
+    world.follow();
+    for (int i = 0; i < 10; ++i) {
+        world.loop.advance(20ms);
+        world.disk.run_until_idle();
+    }
+    REQUIRE(partition.log().log_end_offset() == 7);
+    REQUIRE(partition.log().is_suspect());
+
+    const Bytes next = batch_at(7, 3, 1);
+    world.answers.resize(world.asked.size());
+    world.answers.push_back(world.answer(20, next));
+    for (int i = 0; i < 600 && partition.log().log_end_offset() == 7; ++i) {
+        world.loop.advance(100ms);  // the silent leader's connection times out
+        world.disk.run_until_idle();
+    }
+    REQUIRE(partition.log().log_end_offset() == (is_mirror ? 0 : 8));
 }
 
 TEST_CASE("the start of a follower does not fall while its partition is restored") {

@@ -63,6 +63,38 @@ TEST_CASE("an empty log and a mirror follow their leader without an inquiry") {
             TailVerdict::set_aside);
 }
 
+TEST_CASE(
+    "a compacted log is copied again if compaction may have relied on what the leader lacks") {
+    using enum TailVerdict;
+    const Tail plain{.first = 50, .end = 100, .is_compacted = true};
+    Tail tail = plain;
+    REQUIRE(must_start_anew(tail, set_aside));
+    REQUIRE_FALSE(must_start_anew(tail, truncate));
+    REQUIRE_FALSE(must_start_anew(tail, offer));
+    tail.compaction_reach = 51;
+    REQUIRE(must_start_anew(tail, truncate));
+
+    // After a crash, the high watermark does not show that the tail was committed.
+    const auto reason = GENERATE(&Tail::is_suspect, &Tail::has_missed_cut_over, &Tail::is_mirror);
+    tail = plain;
+    tail.*reason = true;
+    REQUIRE(must_start_anew(tail, offer));
+    REQUIRE_FALSE(must_start_anew(tail, truncate));
+    tail.has_crashed = true;
+    REQUIRE(must_start_anew(tail, truncate) == tail.is_mirror);
+    tail.is_in_sync = tail.is_compacted = GENERATE(false, true);
+    REQUIRE_FALSE(must_start_anew(tail, set_aside));
+}
+
+TEST_CASE("an unfinished copy of a compacted log starts anew if a link may have cut the original") {
+    Tail tail{.first = 50, .end = 50, .is_compacted = true, .is_suspect = true};
+    REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
+    tail.*GENERATE(&Tail::has_missed_cut_over, &Tail::is_mirror) = true;
+    REQUIRE(must_start_anew(tail, TailVerdict::truncate));
+    tail.is_suspect = false;
+    REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
+}
+
 TEST_CASE("a disk hangs from the second check that finds old work until that work is done") {
     using enum DiskState;
     REQUIRE(next_disk_state(answering, 15s, 30s) == answering);
