@@ -198,7 +198,7 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
                      Random& random) {
     const std::vector<EpochStart> stored_epochs = log.epochs().entries();
     LogView view = log.view_while_loading();
-    if (!hints.is_untouched && (log.tier().is_marked() || log.tier().guess())) {
+    if (log.tier().is_marked() || log.tier().guess()) {
         ProducerReplay first(view, content.snapshots, false);
         if (const auto bytes = TRY(first.remake_first_snapshot())) {
             TRY(log.producers().store_snapshot(log.segments().begin()->first, *bytes));

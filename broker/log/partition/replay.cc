@@ -172,7 +172,8 @@ Result<std::int64_t> ProducerReplay::load_snapshot(std::int64_t offset) {
         }
         at = x_snapshots.erase(at);
     }
-    if (log.segments.has_remote_part()) {
+    // A loading log does not know its start yet, and has made the first snapshot again.
+    if (!x_removes_damaged && log.segments.has_remote_part()) {
         std::vector<TxnIndex> indexes(log.later_aborts.begin(), log.later_aborts.end());
         for (const auto& [base_offset, segment] : log.segments) {
             indexes.push_back(segment->txn_index());
@@ -184,8 +185,22 @@ Result<std::int64_t> ProducerReplay::load_snapshot(std::int64_t offset) {
 
 Result<std::optional<Bytes>> ProducerReplay::remake_first_snapshot() {
     const std::int64_t first = x_view.segments().begin()->first;
-    const bool is_needed = TRY(load_snapshot(first)) < first && x_state.has_open_transaction();
-    return is_needed ? std::optional(encode_producer_snapshot(x_state)) : std::nullopt;
+    if (TRY(load_snapshot(first)) == first) {
+        return std::nullopt;
+    }
+    ProducerState state = take_state();
+    TRY(load_snapshot(kNoLimit));
+    for (const auto& [id, producer] : x_state.producers()) {
+        const auto open = producer.transaction_first_offset;
+        if (open && *open < first && state.find(id) == nullptr) {
+            state.restore({.producer_id = id,
+                           .epoch = producer.epoch,
+                           .batches = {},
+                           .transaction_first_offset = open});
+        }
+    }
+    return state.has_open_transaction() ? std::optional(encode_producer_snapshot(state))
+                                        : std::nullopt;
 }
 
 Status ProducerReplay::replay(std::int64_t from, std::int64_t end_offset,

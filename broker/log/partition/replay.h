@@ -42,8 +42,8 @@ class ProducerReplay {
 
     // Begins again at the newest snapshot at or below the offset, and returns where that is.
     Result<std::int64_t> load_snapshot(std::int64_t offset);
-    // Returns a snapshot for the first segment if that is lost and aborted transactions began in the
-    // bucket. It must be stored before their entries leave the indexes.
+    // Returns a snapshot for the first segment if that is lost and aborted or open transactions
+    // began in the bucket. It must be stored before the indexes or later snapshots forget them.
     Result<std::optional<Bytes>> remake_first_snapshot();
     // Sets the state to that at an offset: the newest snapshot, and the batches behind it.
     Status rebuild(std::int64_t end_offset);

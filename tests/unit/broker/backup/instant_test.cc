@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace instant_test {
+
 TEST_CASE("a cut leaves out a topic with the mark of a restore only until that restore opens it") {
     using millrace::broker::backup::is_being_restored;
     millrace::kafka::RestoreOrder order;
@@ -13,3 +15,5 @@ TEST_CASE("a cut leaves out a topic with the mark of a restore only until that r
     REQUIRE(is_being_restored("20000", &order));
     REQUIRE(is_being_restored("10000", nullptr));
 }
+
+}  // namespace instant_test

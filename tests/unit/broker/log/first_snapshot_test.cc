@@ -96,6 +96,19 @@ TEST_CASE("A repair closes a transaction of the first snapshot that compaction h
     REQUIRE(own.log->last_stable_offset() == 6);
 }
 
+TEST_CASE("A start takes an open transaction that began in the bucket from a later snapshot") {
+    Straddling own(false, false);
+    own.log->truncate_to(3, [](const Status& cut) { REQUIRE(cut); });
+    own.sync();
+    own.restart(true);
+    own.lose_snapshot(GENERATE(false, true));
+    own.restart(true);
+    REQUIRE(append(*own.log, make_marker(8, 0, false), 0, AppendOrigin::coordinator).ok());
+    own.sync();
+    own.restart(false);
+    REQUIRE(own.aborted() == Offsets{0});
+}
+
 TEST_CASE("A recovery that is interrupted at any step keeps an abort that began in the bucket") {
     const bool continues = GENERATE(false, true);
     const bool is_removed = GENERATE(false, true);
