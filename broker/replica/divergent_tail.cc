@@ -93,7 +93,9 @@ void truncate_replica(Partition& partition, std::int64_t new_end, const events::
 
 bool is_outdated_copy(const Partition& partition, ReplicaSet& replicas) {
     const Follower::Cut at_end{.end = partition.log().log_end_offset()};
-    return must_start_anew(tail_of(partition, replicas, at_end), TailVerdict::truncate);
+    // A log that has just started from the bucket has copied nothing.
+    return partition.log().local_start_offset() < at_end.end &&
+           must_start_anew(tail_of(partition, replicas, at_end), TailVerdict::truncate);
 }
 
 std::int64_t DivergentTail::kept_records() const {
@@ -127,9 +129,7 @@ std::optional<std::int64_t> DivergentTail::act_on(const Tail& tail, TailVerdict 
                                                   const ElectionInquiry& inquire) {
     const bool is_whole = must_start_anew(tail, verdict);
     if (verdict == TailVerdict::truncate) {
-        // The leader has all committed records then, and the source of a mirror has the others.
-        const bool is_spare = tail.is_mirror || tail.first >= tail.end;
-        return !is_whole ? cut.end : is_spare ? tail.log_start : set_aside(cut.end, true);
+        return is_whole ? set_aside(cut.end, true) : cut.end;
     }
     // As the leader, a replica with a lower start would serve deleted records again.
     if (verdict == TailVerdict::set_aside ||

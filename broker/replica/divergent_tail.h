@@ -23,8 +23,7 @@ void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then);
 
-// Whether a follower that has been out of touch must start anew, although its leader has all of its
-// offsets. The leader may have cut its log and filled it again meanwhile.
+// Whether a follower must start anew although its leader has all of its offsets.
 bool is_outdated_copy(const Partition& partition, ReplicaSet& replicas);
 
 class DivergentTail {

@@ -134,15 +134,14 @@ bool must_start_anew(const Tail& tail, TailVerdict verdict) {
     if (tail.is_in_sync || tail.first <= tail.log_start) {
         return false;
     }
-    const bool is_moved = tail.is_mirror || tail.has_missed_cut_over;
+    // A reversal may have emptied and refilled the leader. Any other cut waits for all replicas.
     if (tail.first >= tail.end) {
-        return tail.is_compacted && tail.is_suspect && is_moved;
+        return tail.is_compacted && tail.is_suspect && tail.has_missed_cut_over;
     }
     // The reach covers neither later markers nor what was compacted before this replica copied it.
-    const bool is_in_doubt =
-        verdict == TailVerdict::offer || (tail.is_mirror && (tail.has_crashed || tail.is_suspect));
     const bool may_be_relied_on =
-        verdict == TailVerdict::set_aside || (is_in_doubt && (tail.is_suspect || is_moved));
+        verdict == TailVerdict::set_aside || (verdict == TailVerdict::offer && tail.is_suspect) ||
+        (tail.has_missed_cut_over && (tail.has_crashed || tail.is_suspect));
     return tail.first < tail.compaction_reach || (tail.is_compacted && may_be_relied_on);
 }
 

@@ -1,6 +1,8 @@
 // What a follower says to its leader, and does with the answers.
 #include <catch2/catch.hpp>
 
+#include "broker/log/partition/local_part.h"
+#include "broker/replica/divergent_tail.h"
 #include "broker/replica/fetcher.h"
 #include "lib/kafka/record.h"
 #include "tests/support/fake_brokers.h"
@@ -176,35 +178,54 @@ TEST_CASE("a follower keeps the records of an epoch that compaction has erased o
     REQUIRE(partition.log().epochs().epoch_at(3) == 1);
 }
 
-TEST_CASE("an unfinished copy of a compacted mirror starts anew after an absence, and only then") {
+TEST_CASE("an unfinished copy of a compacted log starts anew if it has missed a cut-over") {
     World world(17);
     replica::Partition& partition = *world.replicas->find("t", 0);
-    const bool is_mirror = GENERATE(false, true);
     partition.log().set_config(
-        {.compression = {},
-         .compression_level = {},
-         .cleanup_compact = true,
-         .mirror = is_mirror ? log::MirrorRole::read_only : log::MirrorRole::none});
-    REQUIRE(partition.append_fetched(batch_at(0, 0, 2), 2).ok());
-    partition.log().set_suspect(false);
+        {.compression = {}, .compression_level = {}, .cleanup_compact = true});
     const Bytes compacted = batch_at(6, 3, 1);
+    const Bytes next = batch_at(7, 3, 1);
+    const auto follow = [&] {
+        world.follow();
+        for (int i = 0; i < 600;
+             ++i) {  // long enough for the silent leader's connection to time out
+            world.loop.advance(100ms);
+            world.disk.run_until_idle();
+        }
+    };
+    partition.log().set_suspect(false);
     world.answers = {world.answer(20, compacted), world.answer(20, compacted)};
-    world.follow();
-    for (int i = 0; i < 10; ++i) {
-        world.loop.advance(20ms);
-        world.disk.run_until_idle();
-    }
+    follow();
     REQUIRE(partition.log().log_end_offset() == 7);
     REQUIRE(partition.log().is_suspect());
 
-    const Bytes next = batch_at(7, 3, 1);
-    world.answers.resize(world.asked.size());
-    world.answers.push_back(world.answer(20, next));
-    for (int i = 0; i < 600 && partition.log().log_end_offset() == 7; ++i) {
-        world.loop.advance(100ms);  // the silent leader's connection times out
-        world.disk.run_until_idle();
-    }
-    REQUIRE(partition.log().log_end_offset() == (is_mirror ? 0 : 8));
+    const bool has_missed = GENERATE(false, true);
+    replica::Leadership later = partition.leadership();
+    later.leader_epoch += has_missed ? log::kCutOverStep : 1;
+    later.isr = {kLeader};
+    REQUIRE(partition.apply(later));
+    world.answers.resize(world.asked.size() + 10, world.answer(20, next));
+    follow();
+    REQUIRE(partition.log().log_end_offset() == 8);
+    REQUIRE(partition.log().size_bytes() == next.size() + (has_missed ? 0 : compacted.size()));
+}
+
+TEST_CASE("a compacted log that has just started from the bucket is no outdated copy") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    partition.log().set_config(
+        {.compression = {}, .compression_level = {}, .cleanup_compact = true});
+    REQUIRE(log::start_above_remote(partition.log(),
+                                    {.end = 6, .snapshot = log::encode_producer_snapshot({})}));
+    world.disk.run_until_idle();
+    const bool has_copied = GENERATE(false, true);
+    REQUIRE(partition.append_fetched(has_copied ? batch_at(6, 3, 1) : Bytes(), 20).ok());
+    partition.log().set_suspect(true);
+    replica::Leadership later = partition.leadership();
+    later.leader_epoch += log::kCutOverStep;
+    later.isr = {kLeader};
+    REQUIRE(partition.apply(later));
+    REQUIRE(replica::is_outdated_copy(partition, *world.replicas) == has_copied);
 }
 
 TEST_CASE("the start of a follower does not fall while its partition is restored") {

@@ -75,21 +75,21 @@ TEST_CASE(
     REQUIRE(must_start_anew(tail, truncate));
 
     // After a crash, the high watermark does not show that the tail was committed.
-    const auto reason = GENERATE(&Tail::is_suspect, &Tail::has_missed_cut_over, &Tail::is_mirror);
     tail = plain;
-    tail.*reason = true;
-    REQUIRE(must_start_anew(tail, offer));
+    tail.is_mirror = GENERATE(false, true);
+    tail.*GENERATE(&Tail::is_suspect, &Tail::has_crashed) = true;
+    REQUIRE(must_start_anew(tail, offer) == tail.is_suspect);
     REQUIRE_FALSE(must_start_anew(tail, truncate));
-    tail.has_crashed = true;
-    REQUIRE(must_start_anew(tail, truncate) == tail.is_mirror);
+    tail.has_missed_cut_over = true;
+    REQUIRE(must_start_anew(tail, truncate));
     tail.is_in_sync = tail.is_compacted = GENERATE(false, true);
     REQUIRE_FALSE(must_start_anew(tail, set_aside));
 }
 
 TEST_CASE("an unfinished copy of a compacted log starts anew if a link may have cut the original") {
-    Tail tail{.first = 50, .end = 50, .is_compacted = true, .is_suspect = true};
+    Tail tail{.first = 50, .end = 50, .is_mirror = true, .is_compacted = true, .is_suspect = true};
     REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
-    tail.*GENERATE(&Tail::has_missed_cut_over, &Tail::is_mirror) = true;
+    tail.has_missed_cut_over = true;
     REQUIRE(must_start_anew(tail, TailVerdict::truncate));
     tail.is_suspect = false;
     REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
