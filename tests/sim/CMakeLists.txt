@@ -119,6 +119,8 @@ add_test(NAME sim/backup_cut_before_raise COMMAND sim_test --backup clone --seed
 add_test(NAME sim/backup_failed_cut_before_deletion COMMAND sim_test --backup one-topic --seed 66)
 # In this seed the order to restore a topic is repeated before the controller has read its first try.
 add_test(NAME sim/backup_repeated_order COMMAND sim_test --backup one-topic --seed 56)
+# In this seed a mirror is cut where its local part begins, and differs from its source before that.
+add_test(NAME sim/estate_cut_at_local_start COMMAND sim_test --estate commands --accidents all --seed 663141343725)
 # In this seed the window begins among partial cuts.
 add_test(NAME sim/bucket_window_in_gap COMMAND sim_test --backup accidents --seed 665000341)
 # In this seed lost records are deleted between the instant of a cut and its upload.

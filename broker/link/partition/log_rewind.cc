@@ -117,8 +117,7 @@ void LogRewind::advance() {
                               epoch.end_offset < 0 ? INT64_MAX : epoch.end_offset});
         x_saved_end = x_common_end = x_new_end;
         // What was copied before a cut-over was not compacted for the sake of the tail behind it.
-        const bool is_at_cut_over = x_order.epoch >= 0 && x_order.offset == x_new_end;
-        x_dense_end = is_at_cut_over ? log.cleaned_to().value_or(0) : 0;
+        x_dense_end = is_at_cut_over() ? log.cleaned_to().value_or(0) : 0;
     }
     if (log.config().cleanup_compact && !x_has_gap && x_new_end > log.log_start_offset() &&
         std::max(x_new_end, x_dense_end) < log.log_end_offset()) {
@@ -134,7 +133,10 @@ void LogRewind::advance() {
         x_saved_end = x_new_end = log.log_start_offset();
         x_directory.clear();
     }
-    if (x_new_end > log.log_start_offset() ? may_be_uploaded(log, x_new_end)
+    // Epochs can be used twice, so the last batch that stays is compared with the source's. That
+    // needs it on the disk.
+    const bool is_compared = x_new_end < log.log_end_offset() && !is_at_cut_over();
+    if (x_new_end > log.log_start_offset() ? may_be_uploaded(log, x_new_end - (is_compared ? 1 : 0))
                                            : log.log_start_offset() < log.local_start_offset()) {
         finish(fail(
             Errc::unsupported,
