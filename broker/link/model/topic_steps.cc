@@ -227,6 +227,14 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
     } else if (record.phase == Phase::rewinding && !record.is_rewound && facts.is_done()) {
         // In the new epoch, consumers validate their positions against the changed logs.
         next.is_rewound = true;
+        // No epoch tells an absent follower that a compacted log was emptied and filled again.
+        for (const PartitionFacts& partition : facts.partitions) {
+            const mirror::Rewind* cut = find_value(record.rewinds, partition.index);
+            if (facts.is_compacted && cut != nullptr && cut->offset < INT64_MAX - 1 &&
+                partition.report->high_watermark < cut->offset) {
+                next.unconfirmed_cuts.insert(partition.index);
+            }
+        }
         next.epoch_floor = std::max(record.epoch_floor, facts.highest_epoch) + 1;
     } else if (record.phase == Phase::stopping && cut_over_goes_on(record, facts)) {
         note_cut_overs(next, facts);

@@ -57,6 +57,17 @@ TEST_CASE("The floor stays above the source's epochs and close below the local o
     REQUIRE(routine_step(topic.record, topic.facts()).value().epoch_floor == 30'000);
 }
 
+TEST_CASE("A compacted log that its cut has emptied waits for all replicas") {
+    Reported topic;
+    topic.record.phase = Phase::rewinding;
+    topic.record.rewinds = {{0, {30, 4}}, {1, {30, 4}}};
+    topic.reports[1].high_watermark = 0;
+    TopicFacts facts = topic.facts();
+    facts.is_compacted = GENERATE(false, true);
+    const MirrorRecord next = routine_step(topic.record, facts).value();
+    REQUIRE(next.unconfirmed_cuts == (facts.is_compacted ? std::set{1} : std::set<int>{}));
+}
+
 TEST_CASE("A cut-over waits for every leader in each phase, and for the groups at its end") {
     Reported topic;
     topic.reports[1].source_end_offset = 44;
