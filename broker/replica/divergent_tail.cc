@@ -55,7 +55,6 @@ Tail tail_of(const Partition& partition, ReplicaSet& replicas, const Follower::C
         .compaction_reach = log.compaction_reach(),
         .is_compacted =
             log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset(),
-        .is_suspect = log.is_suspect(),
         .has_missed_cut_over = epoch / log::kCutOverStep >
                                std::max(last_epoch, partition.fetched_epoch()) / log::kCutOverStep};
 }

@@ -463,13 +463,13 @@ void Fetcher::append(Entry& entry, Partition& partition,
         refused_bytes = all.size();
     }
     // Retention needs the leader's high watermark and log start to make room.
-    const bool is_taken = refused_bytes == 0 && partition.admit_gaps(all, answer.high_watermark);
-    const BytesView sent = is_taken ? all : BytesView();
+    const BytesView sent = refused_bytes > 0 ? BytesView() : all;
     if (!sent.empty() && !partition.log().gate().prepare()) {
         entry.second.awaits_log = true;  // the records are fetched again
         return;
     }
     const BytesView records = entry.second.core.trusted(sent, partition.log().epochs().latest());
+    log::note_gaps(partition.log(), records, answer.last_stable_offset);
     const kafka::ReceivedRecords received = x_client->received(records);
     const log::AppendResult result = partition.append_fetched(
         records, answer.high_watermark, received.owner, received.checked_bytes);

@@ -134,14 +134,13 @@ bool must_start_anew(const Tail& tail, TailVerdict verdict) {
     if (tail.is_in_sync || tail.first <= tail.log_start) {
         return false;
     }
-    // A reversal may have emptied and refilled the leader. Any other cut waits for all replicas.
+    // After a reversal the leader has other records where this replica has none yet.
     if (tail.first >= tail.end) {
-        return tail.is_compacted && tail.is_suspect && tail.has_missed_cut_over;
+        return tail.end < tail.compaction_reach && tail.has_missed_cut_over;
     }
-    // The reach covers neither later markers nor what was compacted before this replica copied it.
+    // The reach covers neither later markers nor what Kafka or an earlier release has copied.
     const bool may_be_relied_on =
-        verdict == TailVerdict::set_aside || (verdict == TailVerdict::offer && tail.is_suspect) ||
-        (tail.has_missed_cut_over && (tail.has_crashed || tail.is_suspect));
+        verdict == TailVerdict::set_aside || (tail.has_missed_cut_over && tail.has_crashed);
     return tail.first < tail.compaction_reach || (tail.is_compacted && may_be_relied_on);
 }
 

@@ -104,9 +104,8 @@ struct Tail {
     bool may_be_compacted = false;
     bool is_probed = false;
     std::int64_t log_start = 0;
-    std::int64_t compaction_reach = 0;  // of this replica's own cleaner
+    std::int64_t compaction_reach = 0;  // above the end in an unfinished copy of compacted records
     bool is_compacted = false;
-    bool is_suspect = false;  // so it may be an unfinished copy of what others had compacted
     bool has_missed_cut_over = false;
 };
 struct PastElections {

@@ -249,24 +249,6 @@ void Partition::check_followers() {
     }
 }
 
-bool Partition::admit_gaps(BytesView records, std::int64_t leader_high_watermark) {
-    if (!x_log.config().cleanup_compact || x_log.is_suspect() ||
-        leader_high_watermark <= x_log.log_end_offset()) {
-        return true;
-    }
-    for (std::int64_t next = x_log.log_end_offset();
-         const auto batch = log::parse_batch_header(records);) {
-        if (batch->base_offset > next || batch->record_count <= batch->last_offset_delta) {
-            x_log.set_suspect(true);
-            x_log.durability().await_checkpoints();
-            return false;
-        }
-        next = batch->next_offset();
-        records = records.subspan(std::min<std::size_t>(batch->size, records.size()));
-    }
-    return true;
-}
-
 log::AppendResult Partition::append_fetched(BytesView records, std::int64_t leader_high_watermark,
                                             const SharedBytes& owner, std::size_t checked_bytes) {
     x_tail.reset();

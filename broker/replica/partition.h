@@ -128,9 +128,6 @@ class Partition {
     }
     // Asks for that; News::stored tells when it is so.
     void store_soon();
-    // A follower that copies compacted records lacks values until it has caught up, so it becomes
-    // suspect first. Returns false if the records must be fetched again when that is stored.
-    bool admit_gaps(BytesView records, std::int64_t leader_high_watermark);
     // What the leader sent, with its high watermark. The error is that of the append.
     log::AppendResult append_fetched(BytesView records, std::int64_t leader_high_watermark,
                                      const SharedBytes& owner = {}, std::size_t checked_bytes = 0);

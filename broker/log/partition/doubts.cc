@@ -57,6 +57,26 @@ Status keep_segments(LogParts& log, const std::vector<SegmentFacts>& segments, s
 }  // namespace
 
 // A failure of the queued changes takes the log offline.
+void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable) {
+    std::int64_t next = log.log_end_offset();
+    const bool is_first = log.compaction_reach() <= next;
+    if (!log.config().cleanup_compact || leader_stable <= std::max(next, log.compaction_reach())) {
+        return;
+    }
+    while (const auto batch = parse_batch_header(records)) {
+        if (batch->base_offset > next || batch->record_count <= batch->last_offset_delta) {
+            LogParts& parts = log.parts();
+            parts.segments().set_compaction_reach(leader_stable);
+            // A failure of the queued writes takes the log offline.
+            (void)(is_first ? list_segment(parts, parts.segments().begin()->first)
+                            : save_segment_list(parts, Survival::old_or_new));
+            return;
+        }
+        next = batch->next_offset();
+        records = records.subspan(std::min<std::size_t>(batch->size, records.size()));
+    }
+}
+
 void adopt_doubtful_start(PartitionLog& log, std::int64_t start, std::int32_t leader_id) {
     LogParts& parts = log.parts();
     if (start <= log.log_start_offset() || parts.life().is_paused()) {

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/bytes.h"
+
 namespace millrace::broker::log {
 
 class LogParts;
@@ -32,6 +34,10 @@ struct Doubts {
 // Makes damage of the doubtful gaps, unless the log is the only replica of a compacted partition.
 // The settings of the topic and its replicas must be known. It is implemented in lost_files.cc.
 void judge_gaps(PartitionLog& log);
+
+// To be called before a follower appends these batches. If they have been compacted, the cleaner has
+// relied on records up to the leader's last stable offset at most, which becomes this log's reach.
+void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable);
 
 // Adopts the log start of a leader that may merely lack its oldest segments, and starts anew if that
 // is above the end. The segments below it stay until the start rises for another reason.

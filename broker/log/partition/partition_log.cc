@@ -224,6 +224,7 @@ void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
     durability().note_unsynced({.epochs = epoch < epochs().latest()});
     (void)x_parts->epochs().assign(epoch, log_end_offset());
     x_parts->producers().begin_epoch(epoch);
+    x_parts->segments().set_compaction_reach(std::min(compaction_reach(), log_end_offset()));
 }
 
 Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {

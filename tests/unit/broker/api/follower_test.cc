@@ -1,6 +1,7 @@
 // What a follower says to its leader, and does with the answers.
 #include <catch2/catch.hpp>
 
+#include "broker/log/partition/doubts.h"
 #include "broker/log/partition/local_part.h"
 #include "broker/replica/divergent_tail.h"
 #include "broker/replica/fetcher.h"
@@ -63,7 +64,7 @@ struct World : LoneBroker {
         topic.topic = "t";
         topic.topic_id = id;
         auto& partition = topic.partitions.emplace_back();
-        partition.high_watermark = high_watermark;
+        partition.high_watermark = partition.last_stable_offset = high_watermark;
         partition.records.bytes = records;
         return response;
     }
@@ -165,9 +166,7 @@ TEST_CASE("a follower keeps the records of an epoch that compaction has erased o
     const Bytes later = batch_at(6, 3, 1);
     kafka::FetchResponse diverging = world.answer(7);
     diverging.topics[0].partitions[0].diverging_epoch = {0, 6};
-    // The first batch behind a gap is fetched twice, because the replica becomes suspect before it.
-    world.answers = {diverging, diverging, world.answer(7, later),
-                     diverging, diverging, world.answer(7, later)};
+    world.answers = {diverging, diverging, world.answer(7, later)};
     world.follow();
     for (int i = 0; i < 10; ++i) {
         world.loop.advance(20ms);
@@ -193,11 +192,10 @@ TEST_CASE("an unfinished copy of a compacted log starts anew if it has missed a 
             world.disk.run_until_idle();
         }
     };
-    partition.log().set_suspect(false);
-    world.answers = {world.answer(20, compacted), world.answer(20, compacted)};
+    world.answers = {world.answer(20, compacted)};
     follow();
     REQUIRE(partition.log().log_end_offset() == 7);
-    REQUIRE(partition.log().is_suspect());
+    REQUIRE(partition.log().compaction_reach() == 20);
 
     const bool has_missed = GENERATE(false, true);
     replica::Leadership later = partition.leadership();
@@ -220,7 +218,7 @@ TEST_CASE("a compacted log that has just started from the bucket is no outdated 
     world.disk.run_until_idle();
     const bool has_copied = GENERATE(false, true);
     REQUIRE(partition.append_fetched(has_copied ? batch_at(6, 3, 1) : Bytes(), 20).ok());
-    partition.log().set_suspect(true);
+    log::note_gaps(partition.log(), batch_at(9, 3, 1), 20);
     replica::Leadership later = partition.leadership();
     later.leader_epoch += log::kCutOverStep;
     later.isr = {kLeader};

@@ -124,6 +124,22 @@ TEST_CASE("A crash while a compacted log is emptied leaves all that compaction h
     }
 }
 
+TEST_CASE("A follower that copies compacted records keeps the leader's reach until it leads") {
+    Replica own;
+    own.assign(true, false);
+    const bool has_gap = GENERATE(false, true);
+    kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(has_gap ? 40 : 35)});
+    builder.add({.timestamp = 1, .key = as_bytes("k"), .value = {}, .headers = {}});
+    note_gaps(own.log(), builder.build(), 100);
+    own.settle();
+    own.stop(GENERATE(false, true));
+    own.start();
+    REQUIRE(own.damaged().empty());
+    REQUIRE(own.log().compaction_reach() == (has_gap ? 100 : 0));
+    own.log().begin_leader_epoch(9);
+    REQUIRE(own.log().compaction_reach() == (has_gap ? 35 : 0));
+}
+
 TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
     const bool is_clean = GENERATE(false, true);
     Replica own;

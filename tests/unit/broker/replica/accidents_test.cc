@@ -77,8 +77,7 @@ TEST_CASE(
     // After a crash, the high watermark does not show that the tail was committed.
     tail = plain;
     tail.is_mirror = GENERATE(false, true);
-    tail.*GENERATE(&Tail::is_suspect, &Tail::has_crashed) = true;
-    REQUIRE(must_start_anew(tail, offer) == tail.is_suspect);
+    tail.has_crashed = true;
     REQUIRE_FALSE(must_start_anew(tail, truncate));
     tail.has_missed_cut_over = true;
     REQUIRE(must_start_anew(tail, truncate));
@@ -87,11 +86,11 @@ TEST_CASE(
 }
 
 TEST_CASE("an unfinished copy of a compacted log starts anew if a link may have cut the original") {
-    Tail tail{.first = 50, .end = 50, .is_mirror = true, .is_compacted = true, .is_suspect = true};
+    Tail tail{.first = 50, .end = 50, .is_mirror = true, .compaction_reach = 51};
     REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
     tail.has_missed_cut_over = true;
     REQUIRE(must_start_anew(tail, TailVerdict::truncate));
-    tail.is_suspect = false;
+    tail.compaction_reach = 50;
     REQUIRE_FALSE(must_start_anew(tail, TailVerdict::truncate));
 }
 

@@ -1,7 +1,5 @@
 // What a partition appends to its log, and when it acknowledges that.
 #include "broker/replica/partition.h"
-#include "lib/kafka/record.h"
-#include "lib/kafka/record_batch.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace partition_test {
@@ -33,11 +31,9 @@ TEST_CASE("below min.insync.replicas a leader appends nothing with acks=all") {
     REQUIRE(log->log_end_offset() == 1);
 }
 
-TEST_CASE("a follower that copies compacted records is suspect until it has caught up") {
+TEST_CASE("a follower takes itself for a member of the ISR while it has no lag") {
     log::testing::World world;
-    log::LogConfig config;
-    config.cleanup_compact = true;
-    const auto log = world.open(config);
+    const auto log = world.open();
     const replica::Surroundings around{.loop = world.loop, .broker_id = 1};
     replica::Partition partition(*log, around);
     replica::Leadership leadership{.leader = 2,
@@ -47,22 +43,10 @@ TEST_CASE("a follower that copies compacted records is suspect until it has caug
                                    .isr = {2},
                                    .replicas = {1, 2}};
     REQUIRE(partition.apply(leadership));
-    const auto batch_at = [](std::int64_t offset) {
-        kafka::RecordBatchBuilder builder({.base_offset = kafka::Offset(offset)});
-        builder.add({.timestamp = 1, .key = {}, .value = {}, .headers = {}});
-        return builder.build();
-    };
-    REQUIRE(partition.admit_gaps(batch_at(0), 10));
-    REQUIRE(partition.admit_gaps(batch_at(5), 0));  // a member of the ISR of a mirror
-    REQUIRE_FALSE(partition.admit_gaps(batch_at(5), 10));
-    REQUIRE(partition.admit_gaps(batch_at(5), 10));
-    REQUIRE(partition.append_fetched(batch_at(5), 10).ok());
-    REQUIRE(log->is_suspect());
-    REQUIRE_FALSE(partition.may_be_in_sync());
-
-    REQUIRE(partition.append_fetched(batch_at(9), 10).ok());
-    REQUIRE_FALSE(log->is_suspect());
-    REQUIRE(partition.may_be_in_sync());
+    for (const std::int64_t high_watermark : {0, 5, 0}) {
+        REQUIRE(partition.append_fetched({}, high_watermark).ok());
+        REQUIRE(partition.may_be_in_sync() == (high_watermark == 0));
+    }
     ++leadership.leader_epoch;
     REQUIRE(partition.apply(leadership));
     REQUIRE_FALSE(partition.may_be_in_sync());
