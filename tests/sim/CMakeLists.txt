@@ -121,6 +121,8 @@ add_test(NAME sim/backup_failed_cut_before_deletion COMMAND sim_test --backup on
 add_test(NAME sim/backup_repeated_order COMMAND sim_test --backup one-topic --seed 56)
 # In this seed a mirror is cut where its local part begins, and differs from its source before that.
 add_test(NAME sim/estate_cut_at_local_start COMMAND sim_test --estate commands --accidents all --seed 663141343725)
+# In this seed a restored source refills the offsets that it has lost, and deletes them before the link has compared them.
+add_test(NAME sim/estate_restored_and_deleted COMMAND sim_test --estate commands --accidents all --seed 749896698383)
 # In this seed the window begins among partial cuts.
 add_test(NAME sim/bucket_window_in_gap COMMAND sim_test --backup accidents --seed 665000341)
 # In this seed lost records are deleted between the instant of a cut and its upload.

@@ -372,7 +372,8 @@ std::size_t MirrorPartition::take(const Response& answer, const kafka::ReceivedR
 }
 
 // A source that has replaced the last records and then deleted them answers as one whose leader has
-// changed at the end of the copy. That is too common for a stop.
+// changed at the end of the copy. That is too common for a stop, unless the epoch has jumped as in a
+// restore and the copy would delete the records too.
 void MirrorPartition::take_range(log::EpochStart first, std::int64_t end) {
     constexpr events::Kind kUnverified{"mirror_end_unverified", "link", LogLevel::warning};
     replica::Partition* partition = led();
@@ -383,6 +384,10 @@ void MirrorPartition::take_range(log::EpochStart first, std::int64_t end) {
     const auto [start_epoch, start] = first;
     if (start == own.end && !own.is_empty() && start != x_heard_start && start_epoch >= 0 &&
         start_epoch != last_epoch()) {
+        if (x_follows_log_start && start_epoch - last_epoch() >= kEpochLead / 2) {
+            perform(Stop{StopCause::diverged, own.start, own.end}, *partition);
+            return;
+        }
         x_replicas.surroundings().events.emit(
             {kUnverified,
              events::of_partition(x_id),
