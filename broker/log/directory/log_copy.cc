@@ -123,8 +123,9 @@ Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
             : log.tier().remove_mark());
     log.segments().set_high_watermark(current.high_watermark());
     log.segments().set_cleaned_to(current.cleaned_to());
-    if (current.compaction_reach() > 0) {
-        log.segments().set_compaction_reach(current.compaction_reach());
+    TRY(set_inherited_reach(log, from.doubts().inherited_reach));
+    if (from.segments().compaction_reach() > 0) {
+        log.segments().set_compaction_reach(from.segments().compaction_reach());
         TRY(list_segment(log, log.segments().begin()->first));
     }
     copy.set_suspect(current.is_suspect());

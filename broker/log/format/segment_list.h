@@ -16,7 +16,7 @@ inline constexpr std::string_view kSegmentListFile = "millrace-segments";
 using SegmentSizes = std::map<std::int64_t, std::uint64_t>;  // bytes by base offset
 
 struct SegmentList {
-    std::int64_t cleaned_to = 0;  // up to here compaction has relied on records, on any replica
+    std::int64_t cleaned_to = 0;  // where the last compaction that has begun ends
     SegmentSizes sizes = {};      // 0 for the active segment
     bool is_tiered = false;       // the log had its mark
     bool operator==(const SegmentList&) const = default;

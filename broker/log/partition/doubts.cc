@@ -57,19 +57,31 @@ Status keep_segments(LogParts& log, const std::vector<SegmentFacts>& segments, s
 }  // namespace
 
 // A failure of the queued changes takes the log offline.
+Status set_inherited_reach(LogParts& log, std::int64_t reach) {
+    const std::int64_t old = std::exchange(log.doubts().inherited_reach, reach);
+    if (old == reach) {
+        return {};
+    }
+    const std::string from = segment_file_name(old, kReachSuffix);
+    const std::string to = segment_file_name(reach, kReachSuffix);
+    FileQueue& queue = *log.queue();
+    TRY(old == 0     ? queue.write_file(to, {})
+        : reach == 0 ? queue.remove(from)
+                     : queue.rename(from, to));
+    log.durability().note_unsynced({.directory = true});
+    // A copy of a busy partition raises it with every fetch, and only the first rise is waited for.
+    return old <= log.segments().end_offset() || reach < old ? queue.sync_folder() : Status{};
+}
+
 void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable) {
     std::int64_t next = log.log_end_offset();
-    const bool is_first = log.compaction_reach() <= next;
     if (!log.config().cleanup_compact || leader_stable <= std::max(next, log.compaction_reach())) {
         return;
     }
     while (const auto batch = parse_batch_header(records)) {
         if (batch->base_offset > next || batch->record_count <= batch->last_offset_delta) {
-            LogParts& parts = log.parts();
-            parts.segments().set_compaction_reach(leader_stable);
-            // A failure of the queued writes takes the log offline.
-            (void)(is_first ? list_segment(parts, parts.segments().begin()->first)
-                            : save_segment_list(parts, Survival::old_or_new));
+            // A failure takes the log offline.
+            (void)set_inherited_reach(log.parts(), leader_stable);
             return;
         }
         next = batch->next_offset();

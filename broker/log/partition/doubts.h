@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/base/bytes.h"
+#include "lib/base/result.h"
 
 namespace millrace::broker::log {
 
@@ -15,6 +16,7 @@ class LogParts;
 class PartitionLog;
 
 inline constexpr std::string_view kKeptSuffix = ".kept";
+inline constexpr std::string_view kReachSuffix = ".reach";
 
 struct Doubts {
     // See SegmentCensus::doubtful. The log is not compacted until judge_gaps has emptied this.
@@ -23,6 +25,8 @@ struct Doubts {
     std::map<std::pair<std::int64_t, std::uint64_t>, std::uint64_t> listed_sizes;
     // The names that end in kKeptSuffix. While there is one, the log start deletes no segment.
     std::vector<std::string> kept_files;
+    // How far another replica's cleaner may have relied on records, or 0. An empty file has this name.
+    std::int64_t inherited_reach = 0;
 
     // Bytes that somebody has added to a file must not make retention delete records.
     std::uint64_t trusted_size(std::int64_t base_offset, std::uint64_t size) const {
@@ -36,8 +40,9 @@ struct Doubts {
 void judge_gaps(PartitionLog& log);
 
 // To be called before a follower appends these batches. If they have been compacted, the cleaner has
-// relied on records up to the leader's last stable offset at most, which becomes this log's reach.
+// relied on records up to the leader's last stable offset at most, which this log inherits.
 void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable);
+Status set_inherited_reach(LogParts& log, std::int64_t reach);
 
 // Adopts the log start of a leader that may merely lack its oldest segments, and starts anew if that
 // is above the end. The segments below it stay until the start rises for another reason.

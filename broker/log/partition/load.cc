@@ -390,6 +390,8 @@ Status load_log(LogParts& log, const LoadHints& hints) {
     if (!hints.cleaned_to && log.segments().compaction_reach() > 0) {
         log.segments().set_cleaned_to(0);  // the log may have gaps
     }
+    log.segments().set_compaction_reach(
+        std::min(log.segments().compaction_reach(), log.segments().end_offset()));
     TRY(update_segment_list(log, census));
     watch_for_lost_files(log);
     return load_end_if_needed(log);

@@ -7,6 +7,7 @@
 #include "broker/log/partition/recovery.h"
 #include "broker/log/partition/stray.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::log {
 
@@ -174,6 +175,10 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
     for (const runtime::DirectoryEntry& entry : content.entries) {
         if (entry.name.ends_with(kKeptSuffix)) {
             log.doubts().kept_files.push_back(entry.name);
+        } else if (const std::string_view name = entry.name; name.ends_with(kReachSuffix)) {
+            const auto reach = parse_integer<std::int64_t>(name.substr(0, name.find('.')));
+            log.doubts().inherited_reach =
+                std::max(log.doubts().inherited_reach, reach.value_or(0));
         }
     }
     // After a clean shutdown the recovery point tells whether the log has become shorter.

@@ -93,7 +93,7 @@ std::optional<std::int64_t> PartitionLog::cleaned_to() const {
     return x_parts->segments().cleaned_to();
 }
 std::int64_t PartitionLog::compaction_reach() const {
-    return x_parts->segments().compaction_reach();
+    return std::max(x_parts->segments().compaction_reach(), x_parts->doubts().inherited_reach);
 }
 std::optional<std::int64_t> PartitionLog::first_reopened_offset() const {
     const auto open = producers().first_open_offset();
@@ -224,7 +224,8 @@ void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
     durability().note_unsynced({.epochs = epoch < epochs().latest()});
     (void)x_parts->epochs().assign(epoch, log_end_offset());
     x_parts->producers().begin_epoch(epoch);
-    x_parts->segments().set_compaction_reach(std::min(compaction_reach(), log_end_offset()));
+    (void)set_inherited_reach(*x_parts,
+                              std::min(x_parts->doubts().inherited_reach, log_end_offset()));
 }
 
 Status PartitionLog::truncate_fully_and_start_at(std::int64_t offset) {

@@ -75,6 +75,7 @@ Status cut_files(LogParts& log, TruncationPlan plan) {
     log.durability().note_truncation(lowers_start);
     log.producers().replace(std::move(plan.producers));
     log.producers().forget_deleted_damage();
+    TRY(set_inherited_reach(log, std::min(log.doubts().inherited_reach, new_end)));
     return log.producers().remove_snapshots(
         [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
 }
@@ -137,6 +138,7 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     log.epochs() = std::move(before.epochs);
     log.durability().save_epochs();
     TRY(list_segment(log, offset));
+    TRY(set_inherited_reach(log, 0));
     return log.durability().note_restart(lowers_start);
 }
 

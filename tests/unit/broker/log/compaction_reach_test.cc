@@ -136,8 +136,15 @@ TEST_CASE("A follower that copies compacted records keeps the leader's reach unt
     own.start();
     REQUIRE(own.damaged().empty());
     REQUIRE(own.log().compaction_reach() == (has_gap ? 100 : 0));
+    // A compaction by Kafka is known by a checkpoint above this number.
+    REQUIRE(decode_segment_list(to_text(own.files.contents(kList))).value().cleaned_to == 0);
     own.log().begin_leader_epoch(9);
-    REQUIRE(own.log().compaction_reach() == (has_gap ? 35 : 0));
+    const bool is_emptied = GENERATE(false, true);
+    REQUIRE((!is_emptied || own.log().truncate_fully_and_start_at(0)));
+    own.settle();
+    own.stop(false);
+    own.start();
+    REQUIRE(own.log().compaction_reach() == (has_gap && !is_emptied ? 35 : 0));
 }
 
 TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
