@@ -56,7 +56,6 @@ Status keep_segments(LogParts& log, const std::vector<SegmentFacts>& segments, s
 
 }  // namespace
 
-// A failure of the queued changes takes the log offline.
 Status set_inherited_reach(LogParts& log, std::int64_t reach) {
     const std::int64_t old = std::exchange(log.doubts().inherited_reach, reach);
     if (old == reach) {
@@ -89,6 +88,7 @@ void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable)
     }
 }
 
+// A failure of the queued changes takes the log offline.
 void adopt_doubtful_start(PartitionLog& log, std::int64_t start, std::int32_t leader_id) {
     LogParts& parts = log.parts();
     if (start <= log.log_start_offset() || parts.life().is_paused()) {

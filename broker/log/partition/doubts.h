@@ -25,7 +25,7 @@ struct Doubts {
     std::map<std::pair<std::int64_t, std::uint64_t>, std::uint64_t> listed_sizes;
     // The names that end in kKeptSuffix. While there is one, the log start deletes no segment.
     std::vector<std::string> kept_files;
-    // How far another replica's cleaner may have relied on records, or 0. An empty file has this name.
+    // How far another replica's cleaner may have relied on records, or 0. It names an empty file.
     std::int64_t inherited_reach = 0;
 
     // Bytes that somebody has added to a file must not make retention delete records.
