@@ -1,7 +1,5 @@
 #include "broker/journal/file_set.h"
 
-#include <fmt/format.h>
-
 #include "broker/journal/journal_directory.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"

@@ -6,6 +6,7 @@
 #include <bit>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/wire/crc32c.h"
 #include "lib/wire/fixed_writer.h"
@@ -25,11 +26,7 @@ std::size_t varint_bytes(std::uint64_t value) {
 }
 
 std::size_t record_bytes(const Entry& entry) {
-    std::size_t bytes = entry.bytes.size();
-    for (const SharedBytes& piece : entry.pieces) {
-        bytes += piece.size();
-    }
-    return bytes;
+    return entry.bytes.size() + total_size(entry.pieces);
 }
 
 // Writes everything but the records.
@@ -87,10 +84,8 @@ Result<FileHeader> decode_file_header(BytesView block) {
     wire::Reader in(block);
     const std::string_view magic = in.text(kFileMagic.size());
     const std::uint32_t version = in.uint32();
-    FileHeader header;
-    header.journal_id = in.uint64();
-    header.number = in.uint32();
-    header.file_bytes = in.uint64();
+    const FileHeader header{
+        .journal_id = in.uint64(), .number = in.uint32(), .file_bytes = in.uint64()};
     const std::uint32_t checksum = wire::crc32c(block.first(in.position()));
     if (in.uint32() != checksum || !in.ok() || magic != kFileMagic) {
         return fail(Errc::malformed, "the header of the journal file is damaged");

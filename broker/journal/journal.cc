@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::journal {
 
@@ -73,11 +74,7 @@ std::uint64_t Journal::tail() const {
 void Journal::appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces,
                        std::size_t batches) {
     bool may_stage = takes_appends() && x_staged_bytes < x_staged_bytes_max;
-    std::size_t bytes = 0;
-    for (const SharedBytes& piece : pieces) {
-        bytes += piece.size();
-    }
-    if (bytes * kFullBatchParts >= batches * x_bypass_bytes) {
+    if (total_size(pieces) * kFullBatchParts >= batches * x_bypass_bytes) {
         const bool was_waiting = std::exchange(log->x_bulk_end, stretch.end_offset).has_value();
         x_bulk_logs += was_waiting ? 0 : 1;
         log->x_bulk.add(x_bulk_logs, was_waiting || batches > 1);

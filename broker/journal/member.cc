@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::journal {
 
@@ -15,10 +16,7 @@ std::size_t Member::Staged::memory_bytes() const {
 }
 
 void Member::append(const Stretch& stretch, std::vector<SharedBytes> pieces, std::size_t limit) {
-    std::size_t size = 0;
-    for (const SharedBytes& piece : pieces) {
-        size += piece.size();
-    }
+    const std::size_t size = total_size(pieces);
     x_bytes_since_sync += size;
     const bool follows =
         x_staged.bytes == 0 || (stretch.segment == x_staged.stretch.segment &&

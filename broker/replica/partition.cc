@@ -141,23 +141,18 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
                 "the new leader has not compared its log with the bucket"};
     }
     if (x_is_handing_over) {
-        log::AppendResult refused;
-        refused.error = ErrorCode::not_leader_or_follower;
-        refused.message =
-            "the leader has a damaged log or a full disk, and is handing over to another replica";
-        return refused;
+        return {
+            ErrorCode::not_leader_or_follower,
+            "the leader has a damaged log or a full disk, and is handing over to another replica"};
     }
     if (!x_log.durability().is_settled()) {
-        log::AppendResult refused;
-        refused.error = ErrorCode::not_leader_or_follower;
-        refused.message = "the new leader has not finished the truncation of its log";
-        return refused;
+        return {ErrorCode::not_leader_or_follower,
+                "the new leader has not finished the truncation of its log"};
     }
     if (acks == Acks::all && x_leader.is_under_min(limits())) {
-        log::AppendResult refused;
-        refused.error = ErrorCode::not_enough_replicas;
-        refused.message = fmt::format("{} replicas are in sync, min.insync.replicas is {}",
-                                      x_leader.isr().size(), x_log.config().in_sync_min);
+        log::AppendResult refused{ErrorCode::not_enough_replicas,
+                                  fmt::format("{} replicas are in sync, min.insync.replicas is {}",
+                                              x_leader.isr().size(), x_log.config().in_sync_min)};
         refused.log_start_offset = x_log.log_start_offset();
         count_append(refused, append.records.size());
         return refused;

@@ -265,17 +265,15 @@ void Repairs::end(const Status& status) {
         log_info("replica", "{} is repaired with records of {}", attempt.damage.file,
                  attempt.source);
         x_replicas.count_repair();
-        // The repair also carries out a truncation that the damage has held up.
-        if (const Partition* partition = x_replicas.find(id.first)) {
+        if (Partition* partition = x_replicas.find(id.first)) {
+            // The repair also carries out a truncation that the damage has held up.
             report_truncation(x_replicas.surroundings().events, id.first,
                               partition->leadership().leader, partition->log().log_end_offset(),
                               attempt.log_end);
-        }
-        // A coordinator that was elected meanwhile may have loaded records that the repair left out.
-        if (Partition* partition = x_replicas.find(id.first);
-            partition != nullptr && kafka::is_internal_topic(id.first.topic) &&
-            !x_damaged[id].has_handed_over) {
-            x_hand_over.begin(*partition);
+            // A coordinator that was elected meanwhile may have loaded records that the repair left out.
+            if (kafka::is_internal_topic(id.first.topic) && !x_damaged[id].has_handed_over) {
+                x_hand_over.begin(*partition);
+            }
         }
         x_damaged.erase(id);
         look();

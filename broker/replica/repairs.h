@@ -1,6 +1,5 @@
 // Repairs the damaged segments of this broker from other replicas in sync or from the bucket, one at
-// a time. When the
-// other replica proves to have the first damaged batch, a leader also gives up its leadership.
+// a time. A leader also gives up its leadership if the other replica has the first damaged batch.
 #pragma once
 
 #include <functional>

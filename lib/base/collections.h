@@ -54,6 +54,16 @@ std::set<T> to_set(Range&& items, Project project = {}) {
     return all;
 }
 
+// The sum of the sizes of all items.
+template <class Range>
+std::size_t total_size(const Range& items) {
+    std::size_t size = 0;
+    for (const auto& item : items) {
+        size += item.size();
+    }
+    return size;
+}
+
 template <class Map>
 auto key_vector(const Map& map) {
     return to_vector<typename Map::key_type>(map, &Map::value_type::first);

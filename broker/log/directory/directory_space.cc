@@ -146,11 +146,10 @@ void DirectorySpace::tick(std::uint64_t log_bytes) {
 }
 
 void DirectorySpace::add_stray(std::string path) {
-    if (std::ranges::count(x_strays, path) > 0) {
-        return;
+    if (std::ranges::count(x_strays, path) == 0) {
+        x_strays.push_back(std::move(path));
+        x_figures.stray_count += 1;
     }
-    x_strays.push_back(std::move(path));
-    x_figures.stray_count += 1;
 }
 
 void DirectorySpace::refresh(runtime::Task then) {

@@ -1,7 +1,5 @@
 #include "broker/log/directory/give_up.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "broker/log/format/checkpoints.h"

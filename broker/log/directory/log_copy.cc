@@ -10,37 +10,25 @@
 
 namespace millrace::broker::log {
 
-namespace {
-
-Status read_into(LogView& view, std::int64_t offset, std::uint32_t max_bytes, CopiedPiece& into) {
-    into.log_end = view.segments().end_offset();
-    if (offset < view.segments().local_start_offset() || offset > into.log_end) {
-        return fail(Errc::conflict, "the records were deleted meanwhile");
-    }
-    const ReadResult piece = TRY(view.read_verified({.offset = offset,
-                                                     .upper_bound = into.log_end,
-                                                     .max_bytes = max_bytes,
-                                                     .whole_batch_min = true,
-                                                     .always_check = true}));
-    into.batches.resize(piece.size);
-    if (piece.size > 0 && TRY(piece.file->read_at(piece.position, into.batches)) != piece.size) {
-        return fail(Errc::io_error,
-                    fmt::format("the segment at offset {} ends early", piece.segment_base_offset));
-    }
-    return {};
-}
-
-}  // namespace
-
 void read_piece(PartitionLog& log, std::int64_t offset, std::uint32_t max_bytes,
                 std::function<void(Result<CopiedPiece>)> then) {
-    const auto piece = std::make_shared<CopiedPiece>();
-    log.look_up(
-        {.first_offset = offset},
-        [=](LogView& view) { return read_into(view, offset, max_bytes, *piece); },
-        [piece, then = std::move(then)](const Status& status) {
-            then(status ? Result<CopiedPiece>(std::move(*piece)) : fail(status.error()));
-        });
+    const auto read = [offset, max_bytes](LogView& view) -> Result<CopiedPiece> {
+        const std::int64_t end = view.segments().end_offset();
+        if (offset < view.segments().local_start_offset() || offset > end) {
+            return fail(Errc::conflict, "the records were deleted meanwhile");
+        }
+        const ReadResult piece = TRY(view.read_verified({.offset = offset,
+                                                         .upper_bound = end,
+                                                         .max_bytes = max_bytes,
+                                                         .whole_batch_min = true}));
+        Bytes batches(piece.size);
+        if (piece.size > 0 && TRY(piece.file->read_at(piece.position, batches)) != piece.size) {
+            return fail(Errc::io_error, fmt::format("the segment at offset {} ends early",
+                                                    piece.segment_base_offset));
+        }
+        return CopiedPiece{std::move(batches), end};
+    };
+    look_up_value(log.parts(), {.first_offset = offset}, read, std::move(then));
 }
 
 Status clear_copy(const PartitionLog& current, PartitionLog& copy) {
@@ -62,21 +50,17 @@ bool reaches_local_start(const PartitionLog& current, const PartitionLog& copy) 
 }
 
 void read_remote_base(PartitionLog& log, std::function<void(Result<RemoteBase>)> then) {
-    const auto base = std::make_shared<RemoteBase>();
-    const auto read = [base](LogView& view) -> Status {
+    const auto read = [](LogView& view) -> Result<RemoteBase> {
         const LogView::Source& source = view.source();
         const std::int64_t end = view.segments().local_start_offset();
         const auto producers = read_producer_snapshot(source.files, source.directory, end);
         if (!producers) {
             return fail(Errc::busy, "the first segment has no usable producer snapshot yet");
         }
-        *base = {view.segments().start_offset(), end, source.epochs,
-                 encode_producer_snapshot(*producers)};
-        return {};
+        return RemoteBase{view.segments().start_offset(), end, source.epochs,
+                          encode_producer_snapshot(*producers)};
     };
-    log.look_up({.last_offset = 0}, read, [base, then = std::move(then)](const Status& status) {
-        then(status ? Result<RemoteBase>(std::move(*base)) : fail(status.error()));
-    });
+    look_up_value(log.parts(), {.last_offset = 0}, read, std::move(then));
 }
 
 std::int64_t common_end(const PartitionLog& current, const PartitionLog& copy) {

@@ -43,12 +43,11 @@ std::int64_t scrub_end(const PartitionLog& log, std::int64_t now_millis) {
 
 // Verifies the next range of the view's only segment. After damage it skips the rest of the
 // segment, because the repair reads all of it.
-Status scrub_range(LogView& view, ScrubRead& read) {
-    const std::int64_t first = std::max(read.offset, view.segments().local_start_offset());
+Result<ScrubRead> scrub_range(std::int64_t offset, LogView& view) {
+    const std::int64_t first = std::max(offset, view.segments().local_start_offset());
     const std::int64_t end = view.segments().end_offset();
-    read.offset = std::max(first, end);
     if (first >= end) {
-        return {};
+        return ScrubRead{first};
     }
     const Segment& segment = view.segments().active();
     const auto file = segment.log_file()->open();
@@ -59,16 +58,19 @@ Status scrub_range(LogView& view, ScrubRead& read) {
     }
     const auto range = view.read_verified({first, end, kScrubReadBytes, true});
     if (!range) {
-        return segment.damage() ? Status{} : fail(range.error());
-    }
-    if (range->size > 0) {
-        read = {range->end_offset, range->size};
+        return segment.damage() ? Result<ScrubRead>(ScrubRead{end}) : fail(range.error());
     }
     if (releases) {  // the kernel frees a large page only if the range covers all of it
         const std::uint64_t before = range->position % runtime::kHugePageBytes;
         runtime::release_pages(**file, range->position - before, before + range->size);
     }
-    return {};
+    return ScrubRead{range->size > 0 ? range->end_offset : end, range->size};
+}
+
+void scrub_from(PartitionLog& log, std::int64_t offset,
+                std::function<void(const Result<ScrubRead>&)> then) {
+    look_up_value(log.parts(), {.first_offset = offset, .last_offset = offset, .is_large = true},
+                  std::bind_front(scrub_range, offset), std::move(then));
 }
 
 // A file may be between two names, so only the attempt to open it decides.
@@ -192,20 +194,14 @@ void Scrub::read(PartitionLog& log) {
     if (!x_pass_bytes) {
         x_pass_bytes = remaining_bytes();
     }
-    const std::int64_t offset = x_progress->offset;
-    const auto done = std::make_shared<ScrubRead>(offset);
-    log.look_up(
-        {.first_offset = offset, .last_offset = offset, .is_large = true},
-        [done](LogView& view) { return scrub_range(view, *done); },
-        x_life.guard([this, done](const Status& status) {
-            x_read_bytes += done->bytes;
-            const Duration pause = scrub_pause(options(), *x_pass_bytes, done->bytes);
-            if (!status) {  // the log has changed, or the queue of reads is full
-                return step_after(pause + 1s);
-            }
-            x_progress->offset = done->offset;
-            step_after(pause);
-        }));
+    scrub_from(log, x_progress->offset, x_life.guard([this](const Result<ScrubRead>& done) {
+        if (!done) {  // the log has changed, or the queue of reads is full
+            return step_after(scrub_pause(options(), *x_pass_bytes, kScrubReadBytes) + 1s);
+        }
+        x_read_bytes += done->bytes;
+        x_progress->offset = done->offset;
+        step_after(scrub_pause(options(), *x_pass_bytes, done->bytes));
+    }));
 }
 
 bool Scrub::has_read_whole(const TopicPartition& partition, const PartitionLog& log) {
@@ -241,20 +237,15 @@ void Scrub::continue_whole_reads() {
             continue;
         }
         x_is_reading_whole = true;
-        const auto done = std::make_shared<ScrubRead>(whole.offset);
-        log->look_up(
-            {.first_offset = whole.offset, .last_offset = whole.offset, .is_large = true},
-            [done](LogView& view) { return scrub_range(view, *done); },
-            x_life.guard([this, done, id = partition](const Status& status) {
-                x_is_reading_whole = false;
-                x_read_bytes += done->bytes;
-                if (const auto found = x_whole_reads.find(id);
-                    status && found != x_whole_reads.end()) {
-                    found->second.offset = done->offset;
-                    found->second.read_at = x_home.runtime().loop.now();
-                    continue_whole_reads();
-                }
-            }));
+        scrub_from(*log, whole.offset, x_life.guard([this, id = partition](const auto& done) {
+            x_is_reading_whole = false;
+            x_read_bytes += done ? done->bytes : 0;
+            if (const auto found = x_whole_reads.find(id); done && found != x_whole_reads.end()) {
+                found->second.offset = done->offset;
+                found->second.read_at = x_home.runtime().loop.now();
+                continue_whole_reads();
+            }
+        }));
         return;
     }
 }

@@ -34,7 +34,7 @@ FileQueue::FileQueue(std::shared_ptr<OpenFiles> open_files, std::string folder)
 
 void FileQueue::start_queueing(FileWriter& writer, Callback on_progress) {
     CHECK(is_idle());
-    x_writer = writer.weak_from_this();
+    x_writer = writer.watch(writer);
     x_budget = writer.budget();
     x_space = writer.space();
     x_on_progress = std::move(on_progress);
@@ -151,20 +151,12 @@ void FileQueue::report_harm() {
     }
 }
 
-Status FileQueue::run(Operation operation) {
+Status FileQueue::push(Entry entry) {
     if (const std::lock_guard lock(x_mutex); x_status) {
-        x_entries.push_back({.operation = std::move(operation), .number = ++x_progress.queued});
+        entry.number = ++x_progress.queued;
+        x_entries.push_back(std::move(entry));
     }
     return start();
-}
-
-void FileQueue::run_if_stalled(Operation makes_room) {
-    if (const std::lock_guard lock(x_mutex); x_status) {
-        x_entries.push_back({.operation = std::move(makes_room),
-                             .number = ++x_progress.queued,
-                             .is_only_for_stall = true});
-    }
-    (void)start();
 }
 
 void FileQueue::push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,

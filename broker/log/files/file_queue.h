@@ -61,9 +61,11 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     // Makes the names that the earlier operations have changed durable.
     Status sync_folder();
     // Other logs may wait behind the operation, so it must be short.
-    Status run(Operation operation);
+    Status run(Operation operation) { return push({.operation = std::move(operation)}); }
     // Runs the operation out of turn if an earlier one finds no room, and otherwise not at all.
-    void run_if_stalled(Operation makes_room);
+    void run_if_stalled(Operation makes_room) {
+        (void)push({.operation = std::move(makes_room), .is_only_for_stall = true});
+    }
     // Calls then in a later turn, when all that is queued now has been performed or has failed.
     void after(Callback then);
     // Later operations and syncs wait until the result is called. An error fails the queue.
@@ -119,6 +121,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     // piece is all that the file holds of one buffer, and its last added_bytes are new.
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
                     const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
+    Status push(Entry entry);
     Status perform(Entry& entry);
     Status meet_full_disk(std::span<Entry> entries, Error cause);
     Status restore_folder(const Error& cause);

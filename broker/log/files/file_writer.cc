@@ -73,15 +73,17 @@ void FileWriter::write_later(FileQueue& queue) {
     }
     const Duration time =
         std::min(kGatherTimeMin + kGatherTimePerLog * x_last_gathered, kGatherTime);
-    x_loop.run_after(time, [weak = weak_from_this()] {
-        if (const auto self = weak.lock()) {
-            self->x_last_gathered = std::ssize(self->x_gathered);
-            for (const QueuePointer& gathered : std::exchange(self->x_gathered, {})) {
-                gathered->x_is_gathered = false;
-                self->write_soon(*gathered);
-            }
-        }
-    });
+    x_loop.run_after(time, while_alive([this] {
+                         x_last_gathered = std::ssize(x_gathered);
+                         release(x_gathered, &FileQueue::x_is_gathered);
+                     }));
+}
+
+void FileWriter::release(std::vector<QueuePointer>& waiting, bool FileQueue::* is_waiting) {
+    for (const QueuePointer& queue : std::exchange(waiting, {})) {
+        (*queue).*is_waiting = false;
+        write_soon(*queue);
+    }
 }
 
 bool FileWriter::pays_to_gather() {
@@ -91,15 +93,12 @@ bool FileWriter::pays_to_gather() {
 }
 
 void FileWriter::pump_soon() {
-    if (std::exchange(x_is_pump_scheduled, true)) {
-        return;
+    if (!std::exchange(x_is_pump_scheduled, true)) {
+        x_loop.at_turn_end(while_alive([this] {
+            x_is_pump_scheduled = false;
+            pump();
+        }));
     }
-    x_loop.at_turn_end([weak = weak_from_this()] {
-        if (const auto self = weak.lock()) {
-            self->x_is_pump_scheduled = false;
-            self->pump();
-        }
-    });
 }
 
 void FileWriter::pump() {
@@ -124,11 +123,7 @@ void FileWriter::pump() {
 
 void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
     x_jobs.push_back(job);
-    runtime::Task then = [job, weak = weak_from_this()] {
-        if (const auto self = weak.lock()) {
-            self->finish(job);
-        }
-    };
+    runtime::Task then = while_alive([this, job] { finish(job); });
     if (!has_work) {  // only callbacks are due
         x_loop.post(std::move(then));
         return;
@@ -168,17 +163,10 @@ void FileWriter::retry_later(const QueuePointer& queue, const Error& error) {
         return;
     }
     x_stalled.push_back(queue);
-    if (x_stalled.size() > 1) {
-        return;
+    if (x_stalled.size() == 1) {
+        x_loop.run_after(kStallTime,
+                         while_alive([this] { release(x_stalled, &FileQueue::x_is_stalled); }));
     }
-    x_loop.run_after(kStallTime, [weak = weak_from_this()] {
-        if (const auto self = weak.lock()) {
-            for (const QueuePointer& stalled : std::exchange(self->x_stalled, {})) {
-                stalled->x_is_stalled = false;
-                self->write_soon(*stalled);
-            }
-        }
-    });
 }
 
 void FileWriter::write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min) {
@@ -200,11 +188,7 @@ void FileWriter::start_write_back(std::shared_ptr<LogFile> file, std::uint64_t b
                 runtime::start_write_back(*opened, range.begin, range.end - range.begin);
             }
         },
-        [weak = weak_from_this()] {
-            if (const auto self = weak.lock()) {
-                --self->x_write_backs;
-            }
-        });
+        while_alive([this] { --x_write_backs; }));
 }
 
 void FileWriter::limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files) {

@@ -8,11 +8,12 @@
 
 #include "broker/log/files/disk_threads.h"
 #include "broker/log/files/file_queue.h"
+#include "broker/log/files/shared_owner.h"
 #include "lib/runtime/file_closer.h"
 
 namespace millrace::broker::log {
 
-class FileWriter : public std::enable_shared_from_this<FileWriter> {
+class FileWriter : public SharedOwner {
  public:
     static constexpr std::size_t kJobsMax = 4;
     // Gathered appends are written after this time at the latest.
@@ -67,6 +68,8 @@ class FileWriter : public std::enable_shared_from_this<FileWriter> {
     using QueuePointer = std::shared_ptr<FileQueue>;
     struct Job;
 
+    // Writes the waiting queues, and clears their mark.
+    void release(std::vector<QueuePointer>& waiting, bool FileQueue::* is_waiting);
     void pump_soon();
     void pump();
     void submit(std::shared_ptr<Job> job, bool has_work);

@@ -6,6 +6,7 @@
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/runtime/block_reservation.h"
 #include "lib/runtime/page_advice.h"
@@ -73,10 +74,7 @@ Status LogFile::create() {
 
 Status LogFile::append(std::span<const BytesView> parts, const SharedBytes& owner, bool is_cached,
                        std::vector<SharedBytes>* appended) {
-    std::size_t bytes = 0;
-    for (const BytesView part : parts) {
-        bytes += part.size();
-    }
+    const std::size_t bytes = total_size(parts);
     const bool has_room = x_queue->x_budget && x_queue->x_budget->may_cache();
     if (bytes >= (has_room ? kCachedAppendBytesMax : kSharedBytesMin)) {
         if (appended != nullptr) {
@@ -254,11 +252,7 @@ Status LogFile::write(std::uint64_t cuts, std::uint64_t position,
         x_harm = harm;
         descriptor = TRY(open_to_change(position));
     }
-    std::vector<BytesView> views;
-    views.reserve(pieces.size());
-    for (const SharedBytes& piece : pieces) {
-        views.push_back(piece.view());
-    }
+    const auto views = to_vector<BytesView>(pieces, &SharedBytes::view);
     runtime::reserve_blocks_ahead(*descriptor->file, position, bytes);
     TRY(descriptor->file->write_pieces_at(position, views));
     descriptor->is_unsynced = true;

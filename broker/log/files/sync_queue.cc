@@ -132,12 +132,10 @@ SyncQueue::SyncQueue(runtime::Loop& loop, runtime::FileSystem& files, runtime::D
 void SyncQueue::submit(Request request) {
     x_waiting.push_back(std::move(request));
     if (!std::exchange(x_is_pump_scheduled, true)) {
-        x_loop.at_turn_end([weak = weak_from_this()] {
-            if (const auto alive = weak.lock()) {
-                alive->x_is_pump_scheduled = false;
-                alive->pump();
-            }
-        });
+        x_loop.at_turn_end(while_alive([this] {
+            x_is_pump_scheduled = false;
+            pump();
+        }));
     }
 }
 
@@ -196,11 +194,7 @@ void SyncQueue::start(bool by_volume) {
     x_volume_is_syncing |= by_volume;
     x_disk.submit(
         batch->lane, [batch, loop = &x_loop, files = &x_files] { batch->run(*loop, *files); },
-        [batch, weak = weak_from_this()] {
-            if (const auto alive = weak.lock()) {
-                alive->finish(*batch);
-            }
-        });
+        while_alive([this, batch] { finish(*batch); }));
 }
 
 void SyncQueue::finish(const Batch& batch) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/log/files/log_file.h"
+#include "broker/log/files/shared_owner.h"
 #include "lib/metrics/recent_latency.h"
 #include "lib/runtime/disk_pool.h"
 #include "lib/runtime/file_system.h"
@@ -37,7 +38,7 @@ struct SyncWork {
     Status sync_each(runtime::FileSystem& file_system) const;
 };
 
-class SyncQueue : public std::enable_shared_from_this<SyncQueue> {
+class SyncQueue : public SharedOwner {
  public:
     static constexpr std::size_t kLanes = 32;
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "broker/journal/journal_directory.h"
@@ -31,10 +32,8 @@ Result<std::vector<std::vector<std::string>>> checkpoint_lines(std::string_view 
         return fail(Errc::malformed, "a checkpoint without a right version and count");
     }
     lines.erase(lines.begin(), lines.begin() + 2);
-    for (const auto& line : lines) {
-        if (line.size() != words) {
-            return fail(Errc::malformed, "a checkpoint line with a wrong number of words");
-        }
+    if (std::ranges::any_of(lines, [words](const auto& line) { return line.size() != words; })) {
+        return fail(Errc::malformed, "a checkpoint line with a wrong number of words");
     }
     return lines;
 }

@@ -91,17 +91,16 @@ Status DeadRecords::pass_removed(const WholeBatch& other) {
 // Compaction removes a marker only after all batches of its transaction. So a marker may have been
 // among these offsets only for a transaction of which the other replica has nothing.
 void DeadRecords::pass_lost_offsets() {
-    for (auto at = x_open.begin(); at != x_open.end();) {
-        const Effects& effects = at->second;
+    std::erase_if(x_open, [this](const auto& open) {
+        const Effects& effects = open.second;
         if (effects.unmatched_batches.empty() || effects.is_in_other) {
-            ++at;
-            continue;
+            return false;
         }
         x_edits.dead_batches.insert(effects.unmatched_batches.begin(),
                                     effects.unmatched_batches.end());
         abort(effects);
-        at = x_open.erase(at);
-    }
+        return true;
+    });
 }
 
 Status DeadRecords::note_records(const WholeBatch& batch, Origin origin,
@@ -161,11 +160,7 @@ void DeadRecords::end_transaction(std::int64_t producer_id, bool is_committed, b
         (is_committed ? x_edits.committed_batches : x_edits.dead_batches)
             .insert(effects.taken_batches.begin(), effects.taken_batches.end());
     }
-    if (is_committed) {
-        commit(effects);
-    } else {
-        abort(effects);
-    }
+    is_committed ? commit(effects) : abort(effects);
 }
 
 void DeadRecords::commit(const Effects& effects) {

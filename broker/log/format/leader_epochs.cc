@@ -11,11 +11,7 @@
 namespace millrace::broker::log {
 
 bool LeaderEpochs::assign(std::int32_t epoch, std::int64_t start_offset) {
-    if (epoch < 0) {
-        return false;
-    }
-    if (!x_entries.empty() && x_entries.back().epoch == epoch &&
-        x_entries.back().start_offset <= start_offset) {
+    if (epoch < 0 || (epoch == latest() && x_entries.back().start_offset <= start_offset)) {
         return false;
     }
     // An entry of a later epoch or offset tells of records that are gone: the log was cut, or wrote without this epoch.
@@ -84,10 +80,7 @@ EpochEnd LeaderEpochs::end_of(std::int32_t epoch, std::int64_t log_end_offset) c
     if (higher == x_entries.end()) {
         return {};
     }
-    if (higher == x_entries.begin()) {
-        return {epoch, higher->start_offset};
-    }
-    return {std::prev(higher)->epoch, higher->start_offset};
+    return {higher == x_entries.begin() ? epoch : std::prev(higher)->epoch, higher->start_offset};
 }
 
 void LeaderEpochs::invariants() const {

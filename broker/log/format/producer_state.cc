@@ -177,23 +177,19 @@ std::optional<std::int64_t> ProducerState::first_open_offset() const {
 }
 
 std::optional<std::int64_t> ProducerState::first_unstable_offset() const {
-    std::optional<std::int64_t> first = first_open_offset();
-    if (!x_unreplicated.empty()) {
-        first =
-            std::min(first.value_or(x_unreplicated.begin()->first), x_unreplicated.begin()->first);
-    }
-    return first;
+    const auto open = first_open_offset();
+    return x_unreplicated.empty()
+               ? open
+               : std::min(open.value_or(INT64_MAX), x_unreplicated.begin()->first);
 }
 
 std::int64_t ProducerState::stable_offset_after(const EndedTransaction& ended) const {
-    std::int64_t stable = ended.last_offset + 1;
     for (const auto& [first_offset, producer_id] : x_ongoing) {
         if (producer_id != ended.producer_id) {
-            stable = std::min(stable, first_offset);
-            break;
+            return std::min(ended.last_offset + 1, first_offset);
         }
     }
-    return stable;
+    return ended.last_offset + 1;
 }
 
 void ProducerState::on_high_watermark(std::int64_t high_watermark) {

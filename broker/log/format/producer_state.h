@@ -125,6 +125,7 @@ class ProducerState {
 };
 
 // The producer snapshot file (<offset>.snapshot): state of all batches below the offset in its name.
+inline constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
 Bytes encode_producer_snapshot(const ProducerState& state);
 // Errors: malformed (wrong checksum, version or length).
 Result<ProducerState> decode_producer_snapshot(BytesView bytes);

@@ -8,6 +8,7 @@
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/wire/crc32c.h"
+#include "lib/wire/fixed_writer.h"
 
 namespace millrace::broker::log {
 
@@ -25,19 +26,14 @@ struct Incoming {
 };
 
 AppendResult refuse_append(const LogParts& log, ErrorCode error, std::string message) {
-    AppendResult result;
-    result.error = error;
-    result.message = std::move(message);
-    result.log_start_offset = log.segments().start_offset();
-    return result;
+    return {.error = error,
+            .message = std::move(message),
+            .log_start_offset = log.segments().start_offset()};
 }
 
 template <class Integer>
 void put(std::span<std::byte> at, Integer value) {
-    const auto bits = static_cast<std::make_unsigned_t<Integer>>(value);
-    for (std::size_t i = 0; i < sizeof(Integer); ++i) {
-        at[i] = static_cast<std::byte>((bits >> (8 * (sizeof(Integer) - 1 - i))) & 0xff);
-    }
+    std::ranges::copy(wire::FixedWriter<sizeof(Integer)>().put(value).view(), at.begin());
 }
 
 Incoming take_batch(const BatchHeader& header, BytesView bytes) {
@@ -78,13 +74,11 @@ AppendResult split(const LogParts& log, BytesView records, std::int32_t leader_e
 }
 
 AppendResult repeated(const LogParts& log, const ProducerBatch& known) {
-    AppendResult result;
-    result.duplicate = true;
-    result.first_offset = known.first_offset();
-    result.last_offset = known.last_offset;
-    result.log_start_offset = log.segments().start_offset();
-    result.log_append_time = known.timestamp;  // as in Kafka, even with CreateTime
-    return result;
+    return {.first_offset = known.first_offset(),
+            .last_offset = known.last_offset,
+            .log_append_time = known.timestamp,  // as in Kafka, even with CreateTime
+            .log_start_offset = log.segments().start_offset(),
+            .duplicate = true};
 }
 
 void assign_offset(Incoming& batch, std::int64_t offset, std::int32_t leader_epoch) {
@@ -237,11 +231,9 @@ AppendResult not_stored(LogParts& log, const Status& done) {
 }
 
 AppendResult stored(const LogParts& log, std::span<const Incoming> batches) {
-    AppendResult result;
-    result.first_offset = batches.front().header.base_offset;
-    result.last_offset = batches.back().header.last_offset();
-    result.log_start_offset = log.segments().start_offset();
-    return result;
+    return {.first_offset = batches.front().header.base_offset,
+            .last_offset = batches.back().header.last_offset(),
+            .log_start_offset = log.segments().start_offset()};
 }
 
 }  // namespace
@@ -298,16 +290,15 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
         }
     }
     std::copy_n(records.begin(), kBatchHeaderBytes, batch.patched.emplace().begin());
-    const bool append_time = log.config().timestamp_type == TimestampType::log_append_time;
-    if (is_client || append_time) {
-        assign_times(batch, log.config(), append_time ? now : valid.max_timestamp);
+    if (is_client || stamps_time) {
+        assign_times(batch, log.config(), stamps_time ? now : valid.max_timestamp);
     }
     assign_offset(batch, log.segments().end_offset(), append.leader_epoch);
     if (const Status done = store(log, std::span(&batch, 1), append.owner); !done) {
         return not_stored(log, done);
     }
     AppendResult result = stored(log, std::span(&batch, 1));
-    result.log_append_time = append_time ? now : -1;
+    result.log_append_time = stamps_time ? now : -1;
     return result;
 }
 
@@ -325,10 +316,7 @@ AppendResult append_replicated(LogParts& log, BytesView records, std::int32_t le
         return batch.header.last_offset() < log.segments().end_offset();
     });
     if (batches.empty()) {
-        AppendResult result;
-        result.duplicate = true;
-        result.log_start_offset = log.segments().start_offset();
-        return result;
+        return {.log_start_offset = log.segments().start_offset(), .duplicate = true};
     }
     std::int64_t expected = log.segments().end_offset();
     for (const Incoming& batch : batches) {

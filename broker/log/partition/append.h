@@ -31,7 +31,7 @@ struct LeaderAppend {
 
 struct AppendResult {
     kafka::ErrorCode error = kafka::ErrorCode::none;
-    std::string message;  // for the log and for error_message of the response; empty when none
+    std::string message = {};  // for the log and for error_message of the response; empty when none
     std::vector<RecordError> record_errors = {};
     std::int64_t first_offset = -1;     // of the first batch
     std::int64_t last_offset = -1;      // of the last batch

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <numeric>
 
 #include "broker/log/files/file_writer.h"
 #include "broker/log/format/batch_records.h"
@@ -24,8 +23,6 @@ constexpr Duration kDescriptorPause = 100ms;
 constexpr Duration kPauseMax = 5s;  // the rate may have changed since
 constexpr std::uint64_t kPieceInflatedMax = 128 << 20;
 constexpr std::uint64_t kInflatedPerByteMax = 1000;
-// Others that sync on this disk wait for no more of ours.
-constexpr std::uint64_t kCompactionSyncBytes = 8 << 20;
 
 LastBatches last_batches_of(const LogParts& log) {
     LastBatches last;
@@ -428,10 +425,10 @@ Status Compaction::begin_group(LogParts& log) {
 }
 
 Status Compaction::make_output() {
-    const std::uint64_t bytes = std::accumulate(
-        x_sources.begin() + static_cast<std::ptrdiff_t>(x_group_first),
-        x_sources.begin() + static_cast<std::ptrdiff_t>(x_group_end), std::uint64_t{0},
-        [](std::uint64_t sum, const Source& source) { return sum + source.facts.size; });
+    std::uint64_t bytes = 0;
+    for (std::size_t at = x_group_first; at < x_group_end; ++at) {
+        bytes += x_sources[at].facts.size;
+    }
     // On a full disk nothing else may make room, so it is worth trying whether what survives fits.
     TRY(x_room.ask(x_uses_reserve ? 0 : bytes));
     // A full disk may have refused the list without an error.
@@ -444,7 +441,6 @@ Status Compaction::make_output() {
             return fail(Errc::disk_full, "there is no room for the list of segments");
         }
     }
-    x_unsynced = 0;
     x_output = TRY(Segment::create(*x_output_queue, x_sources[x_group_first].facts.base_offset,
                                    x_now_millis, std::string(kCleanedSuffix)));
     return {};
@@ -490,24 +486,13 @@ Status Compaction::write_output(const Survivors::Kept& kept) {
     const auto written = parse_batch_header(kept.bytes);
     CHECK(written && written->size == kept.bytes.size());
     TRY(x_room.spend(kept.bytes.size()));
-    const BatchPieces pieces{*written, kept.bytes, {}};
-    TRY(x_output->append(std::span(&pieces, 1), x_config.index_interval_bytes, x_now_millis));
-    if (kept.aborted) {
-        TRY(x_output->txn_index().append(*kept.aborted));
-    }
-    x_unsynced += kept.bytes.size();
-    if (x_unsynced >= kCompactionSyncBytes) {
-        x_unsynced = 0;
-        return x_output->log_file()->sync_data();
-    }
-    return {};
+    TRY(x_output->append_paced({*written, kept.bytes, {}}, x_config.index_interval_bytes,
+                               x_now_millis));
+    return kept.aborted ? x_output->txn_index().append(*kept.aborted) : Status{};
 }
 
 Status Compaction::store_output() {
-    TRY(x_output->seal());
-    for (const auto& file : x_output->files_to_sync(true)) {
-        TRY(file->sync_data());
-    }
+    TRY(x_output->seal_and_sync());
     return sync_folder();
 }
 

@@ -115,7 +115,6 @@ class Compaction : public std::enable_shared_from_this<Compaction> {
     const bool x_uses_reserve;
     SpaceClaim x_room;
     std::shared_ptr<Segment> x_output;       // .cleaned
-    std::uint64_t x_unsynced = 0;            // bytes of it
     std::shared_ptr<Segment> x_replacement;  // .swap
 
     Status x_status;  // of the last piece

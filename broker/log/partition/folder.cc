@@ -29,8 +29,7 @@ Result<std::optional<std::int64_t>> end_of_swap(LogParts& log, std::int64_t base
         const auto found = std::ranges::find(entries, wanted, &runtime::DirectoryEntry::name);
         return found == entries.end() ? std::nullopt : std::optional(found->size);
     };
-    SegmentFiles files;
-    files.log_bytes = size_of(name + std::string(kSwapSuffix)).value_or(0);
+    const SegmentFiles files{.log_bytes = size_of(name + std::string(kSwapSuffix)).value_or(0)};
     const auto swap = Segment::adopt(*log.queue(), base_offset, files, std::string(kSwapSuffix));
     std::int64_t end = base_offset;
     SegmentWalk walk(*swap);
@@ -154,7 +153,6 @@ Result<std::set<std::int64_t>> settle_interrupted_work(
 // Recovery reads only the snapshots that it needs, so it would leave the others that a crash has torn.
 Status remove_torn_snapshots(LogParts& log, std::vector<runtime::DirectoryEntry>& entries,
                              std::int64_t unsynced_from) {
-    constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     std::vector<std::string> torn;
     for (const auto& entry : entries) {
         const auto file = entry.name.ends_with(kSnapshotSuffix) && entry.size <= kSnapshotBytesMax

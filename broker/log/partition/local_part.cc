@@ -189,12 +189,11 @@ Status start_above_remote(PartitionLog& log, RemoteBase base) {
                 ->replace(as_bytes(encode_leader_epochs(base.epochs))));
         return parts.tier().write_mark({base.start, base.end});
     };
-    const Status started = restart_log_at(parts, base.end,
-                                          {.start = base.start,
-                                           .epochs = base.epochs,
-                                           .producers = std::move(producers),
-                                           .write_files = write_base});
-    return started ? started : parts.life().take_offline(started.error());
+    return parts.life().offline_on_error(restart_log_at(parts, base.end,
+                                                        {.start = base.start,
+                                                         .epochs = base.epochs,
+                                                         .producers = std::move(producers),
+                                                         .write_files = write_base}));
 }
 
 bool has_guessed_start(const PartitionLog& log) {
@@ -218,8 +217,7 @@ Status settle_guessed_start(PartitionLog& log, std::int64_t remote_start, std::i
     }
     parts.epochs().truncate_start(start);
     log.durability().save_epochs();
-    const Status marked = parts.tier().write_mark({start, first});
-    return marked ? marked : parts.life().take_offline(marked.error());
+    return parts.life().offline_on_error(parts.tier().write_mark({start, first}));
 }
 
 bool is_marked_as_tiered(const PartitionLog& log) {

@@ -115,11 +115,8 @@ std::vector<SegmentFacts> retention_facts(const SegmentSet& segments, std::int64
     std::vector<SegmentFacts> facts;
     for (auto at = segments.begin(); at != segments.end(); ++at) {
         SegmentFacts& fact = facts.emplace_back(segments.facts_of(at));
-        if (at->second->has_indexes()) {
-            fact.largest_timestamp = at->second->largest_timestamp().timestamp;
-        } else {
-            fact.largest_timestamp = now_millis;
-        }
+        fact.largest_timestamp =
+            at->second->has_indexes() ? at->second->largest_timestamp().timestamp : now_millis;
     }
     // Damage may hide the newest records of a segment, which other replicas still have.
     for (std::size_t next = facts.size(); next-- > 1;) {

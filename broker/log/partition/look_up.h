@@ -40,6 +40,21 @@ using LookUpDone = std::move_only_function<void(const Status&)>;
 
 void look_up(LogParts& log, LookUpRange range, LookUpWork work, LookUpDone then);
 
+// The same for work that returns a Result, which is passed to then.
+template <class Work, class Then>
+void look_up_value(LogParts& log, LookUpRange range, Work work, Then then) {
+    const auto found = std::make_shared<std::invoke_result_t<Work&, LogView&>>();
+    look_up(
+        log, std::move(range),
+        [found, work = std::move(work)](LogView& view) -> Status {
+            *found = TRY(work(view));
+            return {};
+        },
+        [found, then = std::move(then)](const Status& status) mutable {
+            then(status ? std::move(*found) : fail(status.error()));
+        });
+}
+
 // One such read: begin and end run on the loop, and run on a thread between them.
 class LookUp final : public QueuedRead {
  public:

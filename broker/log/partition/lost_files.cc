@@ -210,10 +210,9 @@ void judge_gaps(PartitionLog& log) {
             next->first <= segments.start_offset()) {
             continue;
         }
-        SegmentFiles files;
-        files.is_missing = true;
-        files.log_bytes = 1;  // an empty file would be intact
-        files.modified_millis = next->second->modified_millis();
+        const SegmentFiles files{.log_bytes = 1,  // an empty file would be intact
+                                 .modified_millis = next->second->modified_millis(),
+                                 .is_missing = true};
         segments.put(Segment::adopt(*parts.queue(), first, files));
         (void)segments.at(first).note_damage({0, first, std::string(kMissingFile), true});
         if (log.producers().has_transactions()) {

@@ -83,14 +83,14 @@ void ProducerHistory::forget_deleted_damage() {
 }
 
 bool ProducerHistory::is_reloading(const BatchHeader& batch) {
-    const auto producer = x_state.producers().find(batch.producer_id);
-    if (!x_unloaded_end || producer == x_state.producers().end() ||
-        producer->second.epoch != batch.producer_epoch || producer->second.batches.empty()) {
+    const ProducerEntry* producer = x_state.find(batch.producer_id);
+    if (!x_unloaded_end || producer == nullptr || producer->epoch != batch.producer_epoch ||
+        producer->batches.empty()) {
         return false;
     }
     const std::int64_t end = *x_unloaded_end;
     // Damage can hide batches between those that are known.
-    const auto& known = producer->second.batches;
+    const auto& known = producer->batches;
     if (known.front().last_offset >= end ||
         batch.last_sequence() >= known.back().first_sequence()) {
         return false;
@@ -98,17 +98,13 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
     if (std::exchange(x_is_reloading, true)) {
         return true;
     }
-    const auto headers = std::make_shared<std::vector<BatchHeader>>();
     const bool was_damaged = has_damage_from(end - kRecentOffsets);
-    look_up(
+    look_up_value(
         x_log, {.first_offset = end - kRecentOffsets, .last_offset = end - 1, .is_urgent = true},
-        [headers, end](LogView& view) -> Status {
-            *headers = TRY(read_recent_headers(view, end));
-            return {};
-        },
-        x_log.while_alive([this, headers, end, was_damaged](const Status& status) {
+        [end](LogView& view) { return read_recent_headers(view, end); },
+        x_log.while_alive([this, end, was_damaged](const auto& headers) {
             x_is_reloading = false;
-            if (status) {
+            if (headers) {
                 for (const BatchHeader& header : *headers) {
                     x_state.recall(header);
                 }
@@ -116,8 +112,8 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
             const bool awaits_repair = !x_log.life().is_only_replica() &&
                                        (was_damaged || has_damage_from(end - kRecentOffsets));
             // Until the repair, and after these two errors, the producer's next attempt reads again.
-            if (!awaits_repair && (status || (status.error().code != Errc::busy &&
-                                              status.error().code != Errc::conflict))) {
+            if (!awaits_repair && (headers || (headers.error().code != Errc::busy &&
+                                               headers.error().code != Errc::conflict))) {
                 x_unloaded_end.reset();
             }
         }));

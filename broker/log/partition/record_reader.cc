@@ -271,7 +271,6 @@ BackgroundRead::BackgroundRead(LogParts& log, const RecordRequest& request)
 // A read that would wait behind others first tries the page cache, in a line that no disk holds up.
 void BackgroundRead::read_local(LogParts& log, std::int64_t offset, bool may_be_cached) {
     const std::weak_ptr<BackgroundRead> weak = weak_from_this();
-    const auto found = std::make_shared<Records>();
     const bool is_fresh = log.fresh().contains(offset, x_loop.now());
     RecordRequest loading = x_request;
     loading.range.offset = offset;
@@ -286,9 +285,9 @@ void BackgroundRead::read_local(LogParts& log, std::int64_t offset, bool may_be_
     range.is_cached =
         may_be_cached && !range.is_urgent && log.context().reads.would_wait(range.kind());
     const bool tries_cache = range.is_cached;
-    look_up(
+    look_up_value(
         log, std::move(range),
-        [loading, found, tries_cache](LogView& view) -> Status {
+        [loading, tries_cache](LogView& view) -> Result<Records> {
             if (view.segments().start_offset() <= loading.range.offset &&
                 loading.range.offset < view.segments().local_start_offset()) {
                 return fail(Errc::conflict, "the records have left the disk meanwhile");
@@ -296,15 +295,14 @@ void BackgroundRead::read_local(LogParts& log, std::int64_t offset, bool may_be_
             if (tries_cache && !is_in_page_cache(view, loading.range)) {
                 return would_block();
             }
-            *found = TRY(collect_records(view, loading));
-            return {};
+            return collect_records(view, loading);
         },
-        [weak, found, offset, weak_log = x_log](const Status& status) {
+        [weak, offset, weak_log = x_log](Result<Records> found) {
             const auto read = weak.lock();
-            if (read && !status && status.error().code == Errc::would_block) {
+            if (read && !found && found.error().code == Errc::would_block) {
                 read->read_local(*weak_log.lock(), offset, false);  // a lost log gives conflict
             } else if (read) {
-                read->finish(status ? Result<Records>(std::move(*found)) : fail(status.error()));
+                read->finish(std::move(found));
             }
         });
 }

@@ -68,7 +68,6 @@ bool decides_transaction(const ProducerState& producers, const BatchHeader& head
 
 Result<ProducerState> read_producer_snapshot(runtime::FileSystem& files,
                                              const std::string& directory, std::int64_t offset) {
-    constexpr std::uint64_t kSnapshotBytesMax = 1U << 30;
     const Bytes bytes = TRY(read_replaceable_file(
         files, runtime::join_path(directory, segment_file_name(offset, kSnapshotSuffix)),
         kSnapshotBytesMax));

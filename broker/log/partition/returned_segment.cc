@@ -51,12 +51,7 @@ Status ReturnedSegment::finish(std::span<const AbortedEntry> aborted) {
         }
     }
     TRY(x_segment->txn_index().create_if_empty());
-    TRY(x_segment->seal());
-    TRY(x_queue->drain());
-    for (const auto& file : x_segment->files_to_sync(true)) {
-        TRY(file->sync_data());
-    }
-    return {};
+    return x_segment->seal_and_sync();
 }
 
 void ReturnedSegment::discard() {

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <span>
-#include <string>
 
 #include "broker/log/partition/partition_log.h"
 #include "broker/log/segment/segment.h"

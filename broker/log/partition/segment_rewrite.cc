@@ -1,7 +1,5 @@
 #include "broker/log/partition/segment_rewrite.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <limits>
 
@@ -16,8 +14,6 @@ namespace millrace::broker::log {
 namespace {
 
 constexpr std::size_t kRewritePieceBytes = 1 << 20;
-// Other logs that sync on this disk wait for at most this much of the new files.
-constexpr std::uint64_t kRewriteSyncBytes = 8 << 20;
 
 }  // namespace
 
@@ -61,10 +57,7 @@ Result<bool> SegmentRewrite::write_piece() {
     for (std::uint64_t read = 0; read < kRewritePieceBytes;) {
         const MergedWalk::Step step = TRY(x_walk.next());
         if (!step.batch) {
-            TRY(x_output->seal());
-            for (const auto& file : x_output->files_to_sync(true)) {
-                TRY(file->sync_data());
-            }
+            TRY(x_output->seal_and_sync());
             return true;
         }
         if (step.is_taken) {
@@ -99,16 +92,9 @@ Status SegmentRewrite::write(const BatchHeader& header, BytesView bytes) {
         return fail(Errc::too_large, "the new segment would be larger than 2 GiB");
     }
     TRY(x_room.spend(bytes.size()));
-    const BatchPieces pieces{header, bytes, {}};
-    TRY(x_output->append(std::span(&pieces, 1), x_index_interval_bytes,
-                         x_source.facts.modified_millis));
     x_end_offset = header.next_offset();
-    x_unsynced_bytes += bytes.size();
-    if (x_unsynced_bytes < kRewriteSyncBytes) {
-        return {};
-    }
-    x_unsynced_bytes = 0;
-    return x_output->log_file()->sync_data();
+    return x_output->append_paced({header, bytes, {}}, x_index_interval_bytes,
+                                  x_source.facts.modified_millis);
 }
 
 void SegmentRewrite::discard() {

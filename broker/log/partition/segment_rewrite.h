@@ -3,7 +3,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "broker/log/files/space_ledger.h"
 #include "broker/log/partition/log_parts.h"
@@ -54,7 +53,6 @@ class SegmentRewrite {
     std::shared_ptr<Segment> x_output;
     SpaceClaim x_room;
     bool x_has_old_file = false;
-    std::uint64_t x_unsynced_bytes = 0;
 };
 
 }  // namespace millrace::broker::log

@@ -22,9 +22,8 @@ bool has_same_place(const ProducerEntry& one, const ProducerEntry& other) {
 // Whether the damage has had no effect on the stored snapshot, and so none on anything behind it.
 bool agrees(const ProducerState& stored, const ProducerState& rebuilt, std::int64_t damage_end) {
     const auto is_stored = [&](const auto& producer) {
-        const auto found = stored.producers().find(producer.first);
-        return found != stored.producers().end() &&
-               has_same_place(found->second, producer.second) &&
+        const ProducerEntry* found = stored.find(producer.first);
+        return found != nullptr && has_same_place(*found, producer.second) &&
                producer.second.transaction_first_offset.value_or(damage_end) >= damage_end;
     };
     const auto is_rebuilt = [&](const auto& producer) {

@@ -1,6 +1,5 @@
 #include "broker/log/partition/tier_link.h"
 
-#include "broker/log/files/file_queue.h"
 #include "broker/log/files/log_file.h"
 #include "broker/log/format/careful_read.h"
 #include "lib/base/log.h"

@@ -7,10 +7,12 @@ namespace {
 
 void search_disk(LogParts& log, std::optional<std::int64_t> timestamp, std::int64_t bound,
                  const RemoteSearch& remote, const std::function<void(const TimeFound&)>& then) {
-    const auto found = std::make_shared<std::optional<TimestampAndOffset>>(remote.found);
-    const auto search = [=](LogView& view) -> Status {
-        if (*found && timestamp) {
-            return {};
+    const auto search = [=](LogView& view) -> TimeFound {
+        const auto within_bound = [bound](const std::optional<TimestampAndOffset>& found) {
+            return found && found->offset < bound ? found : std::nullopt;
+        };
+        if (remote.found && timestamp) {
+            return within_bound(remote.found);
         }
         if (view.segments().has_remote_part() &&
             remote.end < view.segments().local_start_offset()) {
@@ -18,15 +20,11 @@ void search_disk(LogParts& log, std::optional<std::int64_t> timestamp, std::int6
         }
         const auto local = TRY(timestamp ? view.offset_for_timestamp(*timestamp, bound)
                                          : view.offset_of_max_timestamp());
-        if (!*found || (local && local->timestamp > (*found)->timestamp)) {
-            *found = local;
-        }
-        return {};
+        const bool is_local =
+            !remote.found || (local && local->timestamp > remote.found->timestamp);
+        return within_bound(is_local ? local : remote.found);
     };
-    look_up(log, {}, search, [found, bound, then](const Status& status) {
-        const bool counts = status && *found && (*found)->offset < bound;
-        then(status ? TimeFound(counts ? *found : std::nullopt) : fail(status.error()));
-    });
+    look_up_value(log, {}, search, then);
 }
 
 }  // namespace
@@ -39,10 +37,12 @@ void search_by_time(PartitionLog& log, std::optional<std::int64_t> timestamp, st
     }
     const auto remote = log.remote();
     if (remote == nullptr) {
-        look_up(
+        look_up_value(
             log.parts(), {.last_offset = 0},
-            [](LogView&) -> Status { return fail(Errc::not_found, "this broker has no bucket"); },
-            [then](const Status& status) { then(fail(status.error())); });
+            [](LogView&) -> TimeFound {
+                return fail(Errc::not_found, "this broker has no bucket");
+            },
+            then);
         return;
     }
     remote->search(timestamp, [=, weak = log.parts().weak()](const Result<RemoteSearch>& searched) {

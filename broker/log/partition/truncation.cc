@@ -3,7 +3,6 @@
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/look_up.h"
 #include "broker/log/partition/replay.h"
-#include "broker/log/segment/segment_walk.h"
 #include "lib/base/check.h"
 
 namespace millrace::broker::log {

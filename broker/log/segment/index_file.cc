@@ -33,11 +33,8 @@ Status IndexFile::reset() {
     if (!x_is_detached) {
         TRY(x_file->create());
     }
-    x_stored = 0;
-    x_tail.clear();
-    x_last.clear();
     x_is_damaged = false;
-    return {};
+    return adopt(0);
 }
 
 Status IndexFile::append(BytesView entry) {

@@ -88,6 +88,19 @@ class SparseIndex {
 
  protected:
     Entry decode(BytesView entry) const { return Entry::decode(entry, x_base_offset); }
+    // The last entry for which the predicate holds. Without one, or if it is out of order, the result
+    // is `start`: a walk from the start of the segment is slow, and right whatever the index says.
+    Result<Entry> last_where(auto holds, const Entry& start) const {
+        const std::size_t count =
+            TRY(x_file.count_while([&](BytesView entry) { return holds(decode(entry)); }));
+        const auto precedes = [this](BytesView a, BytesView b) {
+            return decode(a).precedes(decode(b));
+        };
+        if (count == 0 || !TRY(x_file.is_in_order(count - 1, precedes))) {
+            return start;
+        }
+        return decode(TRY(x_file.entry(count - 1)));
+    }
 
     IndexFile x_file;
     std::int64_t x_base_offset;

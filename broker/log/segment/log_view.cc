@@ -210,8 +210,8 @@ Result<std::optional<TimestampAndOffset>> find_in_segment(LogView& view, Segment
     Segment& segment = *at->second;
     TRY(segment.check_file());
     std::uint64_t start = TRY(segment.position_before_timestamp(timestamp));
-    if (view.segments().start_offset() >
-        at->first) {  // damage among deleted records is no obstacle
+    // Damage among deleted records is no obstacle.
+    if (view.segments().start_offset() > at->first) {
         const auto first = TRY(segment.find(view.segments().start_offset()));
         start = std::max(start, first ? first->position : segment.size());
     }

@@ -9,10 +9,9 @@ namespace millrace::broker::log {
 
 Status OffsetIndex::adopt(std::uint64_t file_bytes, std::uint64_t log_bytes) {
     TRY(x_file.adopt(file_bytes));
-    if (const auto entry = TRY(last())) {
-        if (entry->offset <= x_base_offset || entry->position >= log_bytes) {
-            return fail(Errc::malformed, fmt::format("{} does not fit its segment", x_file.path()));
-        }
+    const auto entry = TRY(last());
+    if (entry && (entry->offset <= x_base_offset || entry->position >= log_bytes)) {
+        return fail(Errc::malformed, fmt::format("{} does not fit its segment", x_file.path()));
     }
     return {};
 }
@@ -29,26 +28,12 @@ Status OffsetIndex::append(const OffsetPosition& entry) {
     return x_file.append(out.view());
 }
 
-Result<OffsetPosition> OffsetIndex::before(std::size_t count) const {
-    const auto precedes = [this](BytesView first, BytesView second) {
-        return decode(first).offset < decode(second).offset &&
-               decode(first).position < decode(second).position;
-    };
-    // A walk from the start of the segment is slow, and right whatever the index says.
-    if (count == 0 || !TRY(x_file.is_in_order(count - 1, precedes))) {
-        return OffsetPosition{x_base_offset, 0};
-    }
-    return decode(TRY(x_file.entry(count - 1)));
-}
-
 Result<OffsetPosition> OffsetIndex::floor(std::int64_t offset) const {
-    return before(
-        TRY(x_file.count_while([&](BytesView entry) { return decode(entry).offset <= offset; })));
+    return last_where([=](auto entry) { return entry.offset <= offset; }, {x_base_offset, 0});
 }
 
 Result<OffsetPosition> OffsetIndex::floor_position(std::uint64_t position) const {
-    return before(TRY(
-        x_file.count_while([&](BytesView entry) { return decode(entry).position <= position; })));
+    return last_where([=](auto entry) { return entry.position <= position; }, {x_base_offset, 0});
 }
 
 }  // namespace millrace::broker::log

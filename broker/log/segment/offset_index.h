@@ -9,6 +9,9 @@ struct OffsetPosition {
     std::int64_t offset = 0;
     std::uint32_t position = 0;
     static OffsetPosition decode(BytesView entry, std::int64_t base_offset);
+    bool precedes(const OffsetPosition& next) const {
+        return offset < next.offset && position < next.position;
+    }
     auto operator<=>(const OffsetPosition&) const = default;
 };
 
@@ -27,9 +30,6 @@ class OffsetIndex : public SparseIndex<OffsetPosition, 8> {
     // The last entry at or below; the start of the segment when there is none.
     Result<OffsetPosition> floor(std::int64_t offset) const;
     Result<OffsetPosition> floor_position(std::uint64_t position) const;
-
- private:
-    Result<OffsetPosition> before(std::size_t count) const;
 };
 
 }  // namespace millrace::broker::log

@@ -15,6 +15,7 @@ namespace millrace::broker::log {
 namespace {
 // A search hops over bodies; a small window costs least there.
 constexpr std::size_t kSearchWindowBytes = 4096;
+constexpr std::uint64_t kSyncedBytes = 8 << 20;  // at once, by append_paced
 constexpr std::int64_t kUnknownEnd = std::numeric_limits<std::int64_t>::max();
 
 std::size_t txn_entries_of(const SegmentFiles& files) {
@@ -110,6 +111,20 @@ Status Segment::append(std::span<const BatchPieces> batches, std::int32_t index_
     x_size += bytes;
     x_modified_millis = now_millis;
     x_synced = false;
+    return {};
+}
+
+Status Segment::append_paced(const BatchPieces& batch, std::int32_t index_interval_bytes,
+                             std::int64_t now_millis) {
+    TRY(append(std::span(&batch, 1), index_interval_bytes, now_millis));
+    return x_size % kSyncedBytes < batch.header.size ? x_log->sync_data() : Status{};
+}
+
+Status Segment::seal_and_sync() {
+    TRY(seal());
+    for (const auto& file : files_to_sync(true)) {
+        TRY(file->sync_data());
+    }
     return {};
 }
 

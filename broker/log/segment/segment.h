@@ -21,9 +21,9 @@ namespace millrace::broker::log {
 struct SegmentFiles {
     std::uint64_t log_bytes = 0;
     std::int64_t modified_millis = 0;
-    std::optional<std::uint64_t> offset_index_bytes;
-    std::optional<std::uint64_t> time_index_bytes;
-    std::optional<std::uint64_t> txn_index_bytes;
+    std::optional<std::uint64_t> offset_index_bytes = {};
+    std::optional<std::uint64_t> time_index_bytes = {};
+    std::optional<std::uint64_t> txn_index_bytes = {};
     bool is_missing = false;  // the .log file, whose size and time are estimates then
 };
 
@@ -87,6 +87,12 @@ class Segment {
     Status append(std::span<const BatchPieces> batches, std::int32_t index_interval_bytes,
                   std::int64_t now_millis, const SharedBytes& owner = {}, bool is_cached = false,
                   std::vector<SharedBytes>* appended = nullptr);
+
+    // These two are for a segment that is built on a disk lane, and block. The first one syncs the
+    // file after every 8 MiB, so that the syncs of other logs wait for no more than that.
+    Status append_paced(const BatchPieces& batch, std::int32_t index_interval_bytes,
+                        std::int64_t now_millis);
+    Status seal_and_sync();
 
     // Whether the ends of the indexes are loaded, which append needs.
     bool is_appendable() const { return x_indexes_ready; }

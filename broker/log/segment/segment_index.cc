@@ -329,9 +329,7 @@ Status Segment::seal() {
 }
 
 SegmentFiles Segment::sealed_files() const {
-    SegmentFiles files;
-    files.log_bytes = x_size;
-    files.modified_millis = x_modified_millis;
+    SegmentFiles files{.log_bytes = x_size, .modified_millis = x_modified_millis};
     files.offset_index_bytes = x_offset_index.file().count() * OffsetIndex::kEntryBytes;
     files.time_index_bytes = x_time_index.file().count() * TimeIndex::kEntryBytes;
     if (x_txn_index.count() > 0) {

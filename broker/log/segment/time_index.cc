@@ -36,16 +36,7 @@ Status TimeIndex::append(const TimestampOffset& entry) {
 }
 
 Result<TimestampOffset> TimeIndex::before(std::int64_t timestamp) const {
-    const std::size_t count = TRY(
-        x_file.count_while([&](BytesView entry) { return decode(entry).timestamp < timestamp; }));
-    const auto precedes = [this](BytesView first, BytesView second) {
-        return decode(first).timestamp < decode(second).timestamp &&
-               decode(first).offset <= decode(second).offset;
-    };
-    if (count == 0 || !TRY(x_file.is_in_order(count - 1, precedes))) {
-        return TimestampOffset{-1, x_base_offset};
-    }
-    return decode(TRY(x_file.entry(count - 1)));
+    return last_where([=](auto entry) { return entry.timestamp < timestamp; }, {-1, x_base_offset});
 }
 
 }  // namespace millrace::broker::log

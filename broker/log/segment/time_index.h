@@ -9,6 +9,9 @@ struct TimestampOffset {
     std::int64_t timestamp = -1;  // milliseconds
     std::int64_t offset = -1;
     static TimestampOffset decode(BytesView entry, std::int64_t base_offset);
+    bool precedes(const TimestampOffset& next) const {
+        return timestamp < next.timestamp && offset <= next.offset;
+    }
     auto operator<=>(const TimestampOffset&) const = default;
 };
 

@@ -64,12 +64,10 @@ Result<std::vector<AbortedEntry>> TxnIndex::read(std::size_t position, std::size
             return fail(Errc::malformed,
                         fmt::format("{} has an entry of version {}", path(), version));
         }
-        AbortedEntry entry;
-        entry.producer_id = in.int64();
-        entry.first_offset = in.int64();
-        entry.last_offset = in.int64();
-        entry.last_stable_offset = in.int64();
-        entries.push_back(entry);
+        entries.push_back({.producer_id = in.int64(),
+                           .first_offset = in.int64(),
+                           .last_offset = in.int64(),
+                           .last_stable_offset = in.int64()});
     }
     return entries;
 }
