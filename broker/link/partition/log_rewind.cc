@@ -97,18 +97,7 @@ void LogRewind::advance() {
     log::PartitionLog& log = partition->log();
     x_is_running = true;
     if (x_order.restarts) {
-        const std::int64_t start = log.log_start_offset();
-        const bool is_behind = log.log_end_offset() < x_order.offset;
-        const Status restarted =
-            is_behind ? log.truncate_fully_and_start_at(x_order.offset) : Status();
-        if (is_behind && restarted) {
-            x_replicas.surroundings().events.emit(
-                {kMirrorTruncated, events::of_partition(x_id),
-                 "all records of the mirror are deleted",
-                 fmt::format("its start moves from offset {} to {}", start, x_order.offset),
-                 "the link was resumed with --skip-lost"});
-        }
-        finish(restarted);
+        restart(log);
         return;
     }
     if (x_new_end < 0) {
@@ -153,6 +142,19 @@ void LogRewind::advance() {
     } else {
         cut(log);
     }
+}
+
+void LogRewind::restart(log::PartitionLog& log) {
+    const std::int64_t start = log.log_start_offset();
+    const bool is_behind = log.log_end_offset() < x_order.offset;
+    const Status restarted = is_behind ? log.truncate_fully_and_start_at(x_order.offset) : Status();
+    if (is_behind && restarted) {
+        x_replicas.surroundings().events.emit(
+            {kMirrorTruncated, events::of_partition(x_id), "all records of the mirror are deleted",
+             fmt::format("its start moves from offset {} to {}", start, x_order.offset),
+             "the link was resumed with --skip-lost"});
+    }
+    finish(restarted);
 }
 
 // Records may have been compacted before they came here, by the source, another replica or the cluster

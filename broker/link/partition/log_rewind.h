@@ -29,6 +29,7 @@ class LogRewind {
 
     replica::Partition* led() const;
     bool is_at_cut_over() const { return x_order.epoch >= 0 && x_order.offset == x_common_end; }
+    void restart(log::PartitionLog& log);
     void look_for_gap(log::PartitionLog& log);
     void save_piece(log::PartitionLog& log);
     void cut(log::PartitionLog& log);
