@@ -72,7 +72,7 @@ void BrokerChecks::look(const std::string& machine, const ReplicaChecks& replica
 }
 
 void BrokerChecks::compare(const Partition& partition, const Seen& before, const Seen& now,
-                           bool may_rewind) {
+                           bool may_rewind) const {
     const Leadership& old = before.leadership;
     const Leadership& latest = now.leadership;
     // A replica that has left and come back between two looks begins anew.
@@ -93,7 +93,11 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
     if (may_rewind) {
         return;
     }
-    CHECK(now.high_watermark >= before.high_watermark, "a high watermark never falls");
+    const bool has_started_anew = partition.log().config().cleanup_compact && partition.follows() &&
+                                  std::ranges::count(latest.isr, x_node.broker_id()) == 0 &&
+                                  now.log_end_offset == now.log_start_offset;
+    CHECK(now.high_watermark >= before.high_watermark || has_started_anew,
+          "a high watermark falls only when a compacted replica outside the ISR starts anew");
     CHECK(now.log_start_offset >= before.log_start_offset || now.judged_falls > before.judged_falls,
           "a log start falls only when a follower begins from the bucket");
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||

@@ -29,8 +29,8 @@ class BrokerChecks {
         std::int64_t log_end_offset = 0;
         int judged_falls = 0;  // of the log start, by TieredStarts
     };
-    static void compare(const broker::replica::Partition& partition, const Seen& before,
-                        const Seen& now, bool may_rewind);
+    void compare(const broker::replica::Partition& partition, const Seen& before, const Seen& now,
+                 bool may_rewind) const;
 
     broker::server::Node& x_node;
     std::int32_t x_controller_epoch = 0;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/log/partition/local_part.h"
+#include "tests/support/log_reader.h"
 
 namespace millrace::sim {
 
@@ -12,7 +13,7 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
                         const std::set<std::string>& rewinding) {
     std::map<Key, Replica>& replicas = x_replicas[machine];
     const std::map<Key, Replica> earlier = std::exchange(replicas, {});
-    for (const Partition* partition : held.all()) {
+    for (Partition* partition : held.all()) {
         const broker::log::PartitionLog& log = partition->log();
         const auto topic_id = log.topic_id();
         if (!topic_id || !log.config().has_bucket) {
@@ -20,7 +21,7 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
         }
         const Key key{*topic_id, partition->id().partition.value()};
         Replica now{partition->leadership().leader_epoch, log.log_start_offset(),
-                    log.high_watermark()};
+                    log.high_watermark(), log.log_end_offset()};
         if (partition->leads()) {
             x_first_starts.try_emplace({key, now.leader_epoch}, now.start);
         }
@@ -29,7 +30,8 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
             now.start_epoch = now.start == before.start ? before.start_epoch : before.leader_epoch;
             if (now.start < before.start && !rewinding.contains(partition->id().topic)) {
                 ++x_falls[{key, machine}];
-                if (const auto fault = fault_of_fall(key, before, *partition); !fault.empty()) {
+                if (const auto fault = fault_of_fall(key, before, *partition);
+                    !fault.empty() && !has_begun_inside_batch(machine, before, partition->log())) {
                     x_world.violation(fmt::format(
                         "the start of {} fell from {} to {} on {}, but {}",
                         partition->id().to_string(), before.start, now.start, machine, fault));
@@ -45,6 +47,25 @@ int TieredStarts::falls(const std::string& machine, const Partition& partition) 
                   partition.id().partition.value()};
     const auto found = x_falls.find({key, machine});
     return found == x_falls.end() ? 0 : found->second;
+}
+
+bool TieredStarts::has_begun_inside_batch(const std::string& machine, const Replica& before,
+                                          broker::log::PartitionLog& log) const {
+    using enum broker::log::MirrorRole;
+    if (log.config().mirror == none || log.config().mirror == restoring ||
+        before.start != before.end) {
+        return false;
+    }
+    std::int64_t end_of_first_batch = -1;
+    x_world.disk(machine).observe([&] {
+        const auto first =
+            broker::log::testing::Reader(log).read({.offset = log.log_start_offset(),
+                                                    .upper_bound = log.log_end_offset(),
+                                                    .max_bytes = 1,
+                                                    .whole_batch_min = true});
+        end_of_first_batch = first && first->size > 0 ? first->end_offset : -1;
+    });
+    return end_of_first_batch > before.start;
 }
 
 std::string_view TieredStarts::fault_of_fall(const Key& key, const Replica& before,

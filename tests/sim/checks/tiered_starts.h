@@ -1,6 +1,7 @@
 // A follower that begins from the bucket drops its log and takes its leader's start, as in Kafka.
-// That start is lower if the follower raised its own as a deposed leader. This class reports every
-// other fall of a log start on a running broker that has a bucket.
+// That start is lower if the follower raised its own as a deposed leader. An empty mirror whose
+// start lies inside the first batch that it copies begins with that whole batch. This class reports
+// every other fall of a log start on a running broker that has a bucket.
 #pragma once
 
 #include <cstdint>
@@ -34,10 +35,13 @@ class TieredStarts {
         std::int32_t leader_epoch = 0;
         std::int64_t start = 0;
         std::int64_t high_watermark = 0;
+        std::int64_t end = 0;
         std::int32_t start_epoch =
             -1;  // the leader epoch in which the start last changed, if known
     };
 
+    bool has_begun_inside_batch(const std::string& machine, const Replica& before,
+                                broker::log::PartitionLog& log) const;
     // Says what is wrong with the fall of the start, or nothing.
     std::string_view fault_of_fall(const Key& key, const Replica& before,
                                    const broker::replica::Partition& partition) const;
