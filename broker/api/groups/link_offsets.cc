@@ -43,7 +43,11 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
                 x_limits[{limit.topic, kafka::PartitionId(limit.partition)}] = limit;
             }
         }
-        if (!x_limits.empty()) {
+        // A broker that still knows a deleted topic confirms nothing, and is asked again.
+        const bool spares = std::ranges::any_of(x_request.limits, [&](const Limit& limit) {
+            return limit.offset < 0 && x_services.metadata.topic(limit.topic) != nullptr;
+        });
+        if (!x_limits.empty() && !spares) {
             lower_all(open);
         }
         std::move(open).wait([self = shared_from_this(), call] { call.respond(self->x_response); });
@@ -140,11 +144,18 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
                    : own.commit_timestamp >= limit.before_ms;
     }
 
+    // The offset -1 concerns all partitions of a deleted topic.
+    const Limit* limit_of(const kafka::TopicPartition& at) const {
+        const Limit* first =
+            find_value(x_limits, kafka::TopicPartition{at.topic, kafka::PartitionId(0)});
+        return first != nullptr && first->offset < 0 ? first : find_value(x_limits, at);
+    }
+
     Changes lowered(const Work& work) const {
         Changes changes;
         for (const auto& [at, position] : work.positions) {
             const group::FetchedOffset& own = position.own;
-            const Limit* limit = find_value(x_limits, at);
+            const Limit* limit = limit_of(at);
             if (limit == nullptr || (limit->before_ms >= 0 && is_later(work, own, *limit))) {
                 continue;
             }

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "broker/link/copy/offset_copy.h"
 #include "lib/base/collections.h"
 #include "lib/kafka/admin/link_admin.h"
 
@@ -210,8 +211,26 @@ Job<> TopicCopy::create_with_settings(std::vector<std::string> names) {
     const SettingsCopy::Reading read = CO_TRY(co_await x_settings.read(names));
     const bool waits = x_settings_wait.goes_on(read.status, x_link.controls.runtime.loop.now());
     std::erase_if(names, [&](const auto& name) { return waits && !read.found.contains(name); });
+    CO_TRY(co_await drop_positions(names));
     const Status created = co_await create(names, read.found);
     co_return waits ? with_context("a new topic waits for its settings", read.status) : created;
+}
+
+// A coordinator that fails while a topic is deleted keeps its offsets, as in Kafka. A group would
+// then skip the first records of a mirror that has the same name.
+Job<> TopicCopy::drop_positions(const std::vector<std::string>& names) {
+    std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits;
+    for (const std::string& name : names) {
+        limits.push_back({.topic = name, .partition = 0, .offset = -1});
+    }
+    const Status dropped = co_await lower_group_offsets(x_link.controls, limits);
+    const Status attempt =
+        dropped ? Status()
+                : fail(Errc::busy,
+                       "a new topic waits until the positions of an earlier one are dropped: " +
+                           dropped.error().message);
+    co_return x_positions_wait.goes_on(attempt, x_link.controls.runtime.loop.now()) ? attempt
+                                                                                    : Status();
 }
 
 // A broker that is down counts too, so that its absence does not leave a topic with too few replicas.

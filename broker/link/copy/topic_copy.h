@@ -34,6 +34,7 @@ class TopicCopy {
     Future<> add_partitions();
     Job<> take_topics();
     Job<> create_with_settings(std::vector<std::string> names);
+    Job<> drop_positions(const std::vector<std::string>& names);
     Future<> create(const std::vector<std::string>& names, const SettingsCopy::ByTopic& settings);
     Job<> try_schemas(TopicChoice& choice);
     Job<> attach_unasked(std::vector<Attachment> topics);
@@ -42,6 +43,7 @@ class TopicCopy {
     LinkContext& x_link;
     SettingsCopy& x_settings;
     SettingsWait x_settings_wait;
+    SettingsWait x_positions_wait;
     SourceLinks x_source_links;  // the last that were read
     Status x_schemas_read;
     bool x_has_changed = false;
