@@ -38,25 +38,25 @@ Tail tail_of(const Partition& partition, ReplicaSet& replicas, const Follower::C
     const log::PartitionLog& log = partition.log();
     const std::int32_t epoch = partition.leadership().leader_epoch;
     const std::int32_t last_epoch = log.epochs().epoch_at(log.log_end_offset() - 1);
-    return {
-        .first = std::max(cut.end, log.log_start_offset()),
-        .high_watermark = log.high_watermark(),
-        .end = log.log_end_offset(),
-        .last_epoch = last_epoch,
-        .is_in_sync = partition.may_be_in_sync(),
-        .has_crashed = !partition.has_fresh_watermark() &&
-                       !replicas.mover().directory_of(partition.id())->was_clean(),
-        .is_mirror = log.config().mirror != log::MirrorRole::none,
-        .is_held = log.config().is_retention_held,
-        .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
-                            cut.leader_epoch_end >= log.high_watermark(),
-        .is_probed = cut.is_probed,
-        .log_start = log.log_start_offset(),
-        .compaction_reach = log.compaction_reach(),
-        .is_compacted =
-            log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset(),
-        .has_missed_cut_over = epoch / log::kCutOverStep >
-                               std::max(last_epoch, partition.fetched_epoch()) / log::kCutOverStep};
+    return {.first = std::max(cut.end, log.log_start_offset()),
+            .high_watermark = log.high_watermark(),
+            .end = log.log_end_offset(),
+            .last_epoch = last_epoch,
+            .is_in_sync = partition.may_be_in_sync(),
+            .has_crashed = !partition.has_fresh_watermark() &&
+                           !replicas.mover().directory_of(partition.id())->was_clean(),
+            .is_mirror = log.config().mirror != log::MirrorRole::none,
+            .is_held = log.config().is_retention_held,
+            .may_be_compacted = (log.config().cleanup_compact || log.cleaned_to()) &&
+                                cut.leader_epoch_end >= log.high_watermark(),
+            .is_probed = cut.is_probed,
+            .log_start = log.log_start_offset(),
+            .compaction_reach = log.compaction_reach(),
+            .is_compacted =
+                log.config().cleanup_compact || log.compaction_reach() > log.log_start_offset(),
+            .has_missed_cut_over =
+                epoch / kafka::kCutOverStep >
+                std::max(last_epoch, partition.fetched_epoch()) / kafka::kCutOverStep};
 }
 
 }  // namespace

@@ -88,6 +88,12 @@ foreach(scenario promotion failover unclean-election recreated-topic lost-record
 endforeach()
 # In this seed a replica with a longer copy is elected after the failover has listed the open transactions.
 add_test(NAME sim/link_longer_copy_check COMMAND sim_test --link failover --seed 796726934498)
+# In this seed a replica with a longer copy returns after the failover, while the only member of the ISR restarts.
+add_test(NAME sim/link_tail_after_cut_over COMMAND sim_test --link failover --seed 892317537131)
+# In this seed a compacted replica crashes, misses the failover, and copies the whole log again.
+add_test(NAME sim/link_missed_cut_over COMMAND sim_test --link failover --seed 892317537144)
+# In this seed a group coordinator fails before it has removed the offsets of a topic that is copied anew.
+add_test(NAME sim/link_offsets_of_deleted_topic COMMAND sim_test --link recreated-topic --seed 892317537120)
 # Tiered storage.
 foreach(scenario leaders new-replica two-disks unclean-election retention deleted-topic switch-off lost-head pages large-segment)
   string(REPLACE "-" "_" name tier_${scenario})
@@ -117,12 +123,16 @@ add_test(NAME sim/bucket_accidents_determinism
 add_test(NAME sim/backup_cut_before_raise COMMAND sim_test --backup clone --seed 796726934510)
 # In this seed the first cut that the deletion of a topic waits for fails.
 add_test(NAME sim/backup_failed_cut_before_deletion COMMAND sim_test --backup one-topic --seed 66)
+# In this seed a new leader has copied a compacted log, and so has a later start for the epoch of the last upload.
+add_test(NAME sim/backup_compacted_epoch_start COMMAND sim_test --backup compaction --seed 892317537131)
 # In this seed the order to restore a topic is repeated before the controller has read its first try.
 add_test(NAME sim/backup_repeated_order COMMAND sim_test --backup one-topic --seed 56)
 # In this seed a mirror is cut where its local part begins, and differs from its source before that.
 add_test(NAME sim/estate_cut_at_local_start COMMAND sim_test --estate commands --accidents all --seed 663141343725)
 # In this seed a restored source refills the offsets that it has lost, and deletes them before the link has compared them.
 add_test(NAME sim/estate_restored_and_deleted COMMAND sim_test --estate commands --accidents all --seed 749896698383)
+# In this seed a topic is copied anew from a source whose log starts inside a batch.
+add_test(NAME sim/estate_start_inside_batch COMMAND sim_test --estate commands --accidents all --seed 763820875677)
 # In this seed the window begins among partial cuts.
 add_test(NAME sim/bucket_window_in_gap COMMAND sim_test --backup accidents --seed 665000341)
 # In this seed lost records are deleted between the instant of a cut and its upload.

@@ -217,8 +217,8 @@ Job<> PartitionCopy::fill(std::int64_t from, std::int64_t to) {
 // It gets the last of those epochs, because the lost cluster may have used the others.
 Job<> PartitionCopy::repeat_cut_over() {
     const log::PartitionLog& log = CO_TRY(co_await wait_until_open())->log();
-    const std::int32_t cut_over = log::cut_over_of(x_plan.image->leader_epoch);
-    const std::int32_t epoch = (cut_over * log::kCutOverStep) + controller::kEpochStep - 1;
+    const std::int32_t cut_over = kafka::cut_over_of(x_plan.image->leader_epoch);
+    const std::int32_t epoch = (cut_over * kafka::kCutOverStep) + controller::kEpochStep - 1;
     const std::int64_t end = log.log_end_offset();
     if (x_plan.stays_mirror || x_plan.is_renamed() || cut_over <= log.producers().cut_over() ||
         log.producers().producers().empty() || epoch < log.epochs().latest()) {

@@ -314,7 +314,7 @@ NextRecord begin_cut_over(MirrorRecord record, const TopicFacts& facts, bool is_
         const std::int32_t least =
             std::max({record.epoch_floor, facts.highest_epoch, source_epoch_of(facts)}) +
             kEpochLead;
-        record.epoch_floor = facts.has_old_broker ? least : log::next_cut_over_epoch(least);
+        record.epoch_floor = facts.has_old_broker ? least : kafka::next_cut_over_epoch(least);
     }
     // A later attachment has to know of a divergence, and of lost tombstones.
     std::erase_if(record.stops,

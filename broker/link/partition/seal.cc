@@ -39,7 +39,7 @@ std::vector<Bytes> sealing_batches(const CutOver& copy, std::int64_t log_end,
         const auto& known = entry.second.batches;
         return known.empty() ? log_end == copy.offset : known.back().last_offset < copy.offset;
     };
-    if (log::cut_over_of(epoch_floor) == 0 &&
+    if (kafka::cut_over_of(epoch_floor) == 0 &&
         std::ranges::any_of(producers.producers(), is_copied)) {
         // The key has a version and the type that KIP-1279 proposes. The value has a version.
         constexpr std::array kKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{7}};

@@ -94,8 +94,8 @@ Result<ProducerState> decode_producer_snapshot(BytesView bytes) {
     for (std::size_t i = 0; i < count; ++i) {
         ProducerEntry entry = read_entry(in);
         if (entry.producer_id == kCutOverId) {
-            state.begin_epoch(std::clamp<int>(entry.epoch, 0, INT32_MAX / kCutOverStep) *
-                              kCutOverStep);
+            state.begin_epoch(std::clamp<int>(entry.epoch, 0, INT32_MAX / kafka::kCutOverStep) *
+                              kafka::kCutOverStep);
             continue;
         }
         const bool repeats = state.producers().contains(entry.producer_id) ||

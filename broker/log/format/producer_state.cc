@@ -62,12 +62,13 @@ std::int32_t ProducerBatch::first_sequence() const {
 
 // The markers that abort the copied transactions still belong to the copy.
 bool ProducerState::follows_cut_over(const BatchHeader& batch) const {
-    return cut_over_of(batch.leader_epoch) > x_cut_over && (!batch.control() || x_ongoing.empty());
+    return kafka::cut_over_of(batch.leader_epoch) > x_cut_over &&
+           (!batch.control() || x_ongoing.empty());
 }
 
 void ProducerState::begin_epoch(std::int32_t leader_epoch) {
-    if (cut_over_of(leader_epoch) > x_cut_over) {
-        x_cut_over = cut_over_of(leader_epoch);
+    if (kafka::cut_over_of(leader_epoch) > x_cut_over) {
+        x_cut_over = kafka::cut_over_of(leader_epoch);
         expire(INT64_MAX, 0);
     }
 }

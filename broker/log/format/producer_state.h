@@ -12,20 +12,10 @@
 #include "broker/log/format/batch_header.h"
 #include "lib/base/bytes.h"
 #include "lib/base/result.h"
+#include "lib/kafka/cut_over_epochs.h"
 #include "lib/kafka/error_code.h"
 
 namespace millrace::broker::log {
-
-// The cut-over of a link raises the leader epoch to a multiple of a million, and the producers before
-// it are another cluster's. Returns which multiple the epoch belongs to, or 0. A restore adds 10,000
-// or more, so its epochs belong to none, and neither does a low one with a flipped bit.
-inline constexpr std::int32_t kCutOverStep = 1'000'000;
-constexpr std::int32_t cut_over_of(std::int32_t leader_epoch) {
-    return leader_epoch % kCutOverStep < 10'000 ? leader_epoch / kCutOverStep : 0;
-}
-constexpr std::int32_t next_cut_over_epoch(std::int32_t leader_epoch) {
-    return (leader_epoch / kCutOverStep + 1) * kCutOverStep;
-}
 
 struct ProducerBatch {
     std::int32_t last_sequence = -1;

@@ -220,9 +220,10 @@ bool is_retry_of(const ProducerBatch& known, LogParts& log, const BatchHeader& b
                  std::int64_t timestamp) {
     constexpr std::int64_t kApartIdMin = std::int64_t{1} << 48;  // see ProducerIdBlocks::keep_apart
     const std::int32_t epoch = log.epochs().epoch_at(known.last_offset);
-    const auto cut_over = epoch < 0 ? log.producers().state().cut_over() : epoch / kCutOverStep;
-    return batch.producer_id >= kApartIdMin || cut_over == batch.leader_epoch / kCutOverStep ||
-           known.timestamp == timestamp;
+    const auto cut_over =
+        epoch < 0 ? log.producers().state().cut_over() : epoch / kafka::kCutOverStep;
+    return batch.producer_id >= kApartIdMin ||
+           cut_over == batch.leader_epoch / kafka::kCutOverStep || known.timestamp == timestamp;
 }
 
 AppendResult not_stored(LogParts& log, const Status& done) {

@@ -122,8 +122,8 @@ Result<std::vector<BatchHeader>> read_recent_headers(LogView& view, std::int64_t
     std::vector<BatchHeader> headers;
     const auto collect = [&](BatchCursor&, const BatchHeader& header) -> Status {
         if (header.resets_producers() ||
-            (!headers.empty() &&
-             cut_over_of(header.leader_epoch) > cut_over_of(headers.back().leader_epoch))) {
+            (!headers.empty() && kafka::cut_over_of(header.leader_epoch) >
+                                     kafka::cut_over_of(headers.back().leader_epoch))) {
             headers.clear();
         }
         headers.push_back(header);

@@ -59,7 +59,7 @@ StateRebuild::StateRebuild(LogParts& log, std::shared_ptr<Segment> repaired, boo
         // No replay finds these, and the first snapshot may be lost.
         if (open ? *open < x_first
                  : !producer.batches.empty() && producer.batches.back().last_offset < x_first) {
-            x_producers.begin_epoch(log.producers().state().cut_over() * kCutOverStep);
+            x_producers.begin_epoch(log.producers().state().cut_over() * kafka::kCutOverStep);
             x_producers.restore(producer);
         }
     }

@@ -199,7 +199,7 @@ TEST_CASE("an unfinished copy of a compacted log starts anew if it has missed a 
 
     const bool has_missed = GENERATE(false, true);
     replica::Leadership later = partition.leadership();
-    later.leader_epoch += has_missed ? log::kCutOverStep : 1;
+    later.leader_epoch += has_missed ? kafka::kCutOverStep : 1;
     later.isr = {kLeader};
     REQUIRE(partition.apply(later));
     world.answers.resize(world.asked.size() + 10, world.answer(20, next));
@@ -220,7 +220,7 @@ TEST_CASE("a compacted log that has just started from the bucket is no outdated 
     REQUIRE(partition.append_fetched(has_copied ? batch_at(6, 3, 1) : Bytes(), 20).ok());
     log::note_gaps(partition.log(), batch_at(9, 3, 1), 20);
     replica::Leadership later = partition.leadership();
-    later.leader_epoch += log::kCutOverStep;
+    later.leader_epoch += kafka::kCutOverStep;
     later.isr = {kLeader};
     REQUIRE(partition.apply(later));
     REQUIRE(replica::is_outdated_copy(partition, *world.replicas) == has_copied);

@@ -89,6 +89,20 @@ TEST_CASE("a damaged tail outside the ISR displaces only a member that is suspec
     REQUIRE(cluster.elected() == Ids{is_suspect || usable_end > 2 ? 2 : 1});
 }
 
+TEST_CASE("a tail that a cut-over has given up displaces only a member that is suspect") {
+    const bool is_suspect = GENERATE(false, true);
+    const std::int32_t last_epoch = GENERATE(1, 1'000'000);
+    Outage cluster({1});
+    cluster.change_state("t", 0, [](PartitionState& changed) { changed.leader_epoch = 1'000'001; });
+    cluster.run();
+    cluster.logs = {{1, {1, 1}}, {2, {1, 1, last_epoch}}, {3, {1}}};
+    if (is_suspect) {
+        cluster.suspect.insert(1);
+    }
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{is_suspect || last_epoch > 1 ? 2 : 1});
+}
+
 TEST_CASE("a replica outside the ISR that stops answering displaces no member") {
     LogComparison comparison(5);
     const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };

@@ -29,18 +29,18 @@ TEST_CASE("A retry with LogAppendTime is known unless its id may be another clus
     auto log = world.open(config);
     const Bytes low = make_batch({}, {5, 0, 0});
     SECTION("a promoted log has deleted the batch") {
-        REQUIRE(append(*log, low, kCutOverStep).ok());
+        REQUIRE(append(*log, low, kafka::kCutOverStep).ok());
         log->set_high_watermark(1);
         REQUIRE(log->advance_log_start_offset(1));
-        REQUIRE(append(*log, low, kCutOverStep).duplicate);
+        REQUIRE(append(*log, low, kafka::kCutOverStep).duplicate);
     }
     SECTION("a restore has passed the epochs of a cut-over") {
         const Bytes apart = make_batch({}, {std::int64_t{1} << 48, 0, 0});
         REQUIRE(append(*log, low).ok());
         REQUIRE(append(*log, apart).ok());
-        REQUIRE(append(*log, apart, kCutOverStep + 10'000).duplicate);
-        REQUIRE(append(*log, low, kCutOverStep + 10'000).first_offset == 2);
-        REQUIRE(append(*log, low, kCutOverStep + 10'000).duplicate);
+        REQUIRE(append(*log, apart, kafka::kCutOverStep + 10'000).duplicate);
+        REQUIRE(append(*log, low, kafka::kCutOverStep + 10'000).first_offset == 2);
+        REQUIRE(append(*log, low, kafka::kCutOverStep + 10'000).duplicate);
     }
     world.settle();
 }

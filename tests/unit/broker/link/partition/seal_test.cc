@@ -8,7 +8,7 @@
 namespace millrace::broker::mirror::seal_test {
 namespace {
 
-constexpr std::int32_t kSealedFloor = log::next_cut_over_epoch(20'000);
+constexpr std::int32_t kSealedFloor = kafka::next_cut_over_epoch(20'000);
 
 kafka::BatchOptions of_producer(std::int64_t id, bool is_transactional) {
     return {.producer_id = kafka::ProducerId(id),
@@ -78,10 +78,10 @@ TEST_CASE("A replica forgets the copied producers once, whatever snapshot it sta
 }
 
 TEST_CASE("Neither a restore nor a flipped bit looks like a cut-over") {
-    REQUIRE(log::cut_over_of(kSealedFloor + 10'000) == 0);
+    REQUIRE(kafka::cut_over_of(kSealedFloor + 10'000) == 0);
     for (int bit = 0; bit < 32; ++bit) {
-        REQUIRE(log::cut_over_of(7 ^ (1 << bit)) <= 0);
-        REQUIRE(log::cut_over_of(kSealedFloor ^ (1 << bit)) <= 1);
+        REQUIRE(kafka::cut_over_of(7 ^ (1 << bit)) <= 0);
+        REQUIRE(kafka::cut_over_of(kSealedFloor ^ (1 << bit)) <= 1);
     }
 }
 
