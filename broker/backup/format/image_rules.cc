@@ -287,9 +287,6 @@ UploadOrder next_upload(const Image& image, const Position& position) {
     order.has_last_epoch =
         order.has_last_crc || (order.from > 0 && image.tier.end_offset == order.from);
     order.last_epoch = order.has_last_crc ? image.pieces.back().last_epoch : image.tier.last_epoch;
-    // Another leader may still have the last batch as it was before its compaction. Records that a
-    // later leader has written at these offsets differ in their epoch.
-    order.has_last_crc &= image.horizon < order.from || order.last_epoch == position.leader_epoch;
     order.last_crc = order.has_last_crc ? image.pieces.back().last_crc : 0;
     return order;
 }

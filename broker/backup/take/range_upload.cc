@@ -41,13 +41,15 @@ bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, Upl
         (order.from <= log.high_watermark() && (epoch == order.last_epoch || epoch < 0))) {
         return false;
     }
+    const log::EpochEnd end = log.epochs().end_of(order.last_epoch, log.log_end_offset());
     // A replica that has copied a compacted log notes each epoch at the first batch that was left.
-    // The gap makes the controller upload the log again, so that no records of another log stay.
-    if (epoch < order.last_epoch && order.from <= horizon_of(log)) {
+    // A later batch of the same epoch shows that the logs are equal up to there (KIP-101). A link
+    // may use an epoch twice, so the gap makes the controller upload the log again.
+    if (epoch < order.last_epoch && end.epoch == order.last_epoch &&
+        order.from <= horizon_of(log)) {
         result.has_gaps = true;
         return false;
     }
-    const log::EpochEnd end = log.epochs().end_of(order.last_epoch, log.log_end_offset());
     result.is_diverged = true;
     result.common_epoch = end.epoch < 0 ? log.epochs().latest() : end.epoch;
     result.common_end = std::min(
@@ -228,7 +230,7 @@ Job<UploadResult> RangeUpload::run() {
     if (const auto after = led(); after && stored) {
         log::PartitionLog& log = (*after)->log();
         limit_cleaner(log, before);
-        // The image ends with compacted records, or with tiered segments that the log no longer has.
+        // The log no longer has the tiered segments with which the image ends.
         x_result.has_gaps |=
             may_be_refilled(x_order) && !x_order.has_last_crc &&
             x_result.tier.end_offset < x_order.from &&

@@ -244,17 +244,6 @@ TEST_CASE("After an unclean election the upload goes on from where the logs part
     REQUIRE(image.is_missed);
 }
 
-TEST_CASE("A later leader does not compare the checksum of a batch that may have been compacted") {
-    Model model;
-    Image image = image_of_epochs(model, 4);
-    Position position = model.position();
-    position.leader_epoch = GENERATE(3, 4);
-    image.horizon = image.uploaded_end - GENERATE(0, 1);
-    const UploadOrder order = next_upload(image, position);
-    REQUIRE((order.has_last_epoch && order.last_epoch == 3));
-    REQUIRE(order.has_last_crc == (position.leader_epoch == 3 || image.horizon < order.from));
-}
-
 TEST_CASE("A log that has become shorter loses its last pieces") {
     Model model;
     Image image = image_of_epochs(model, 4);
