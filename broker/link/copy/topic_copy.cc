@@ -157,7 +157,7 @@ Future<> TopicCopy::add_partitions() {
 
 Job<> TopicCopy::take_topics() {
     if (const TopicChoice all = choose({}); all.created.empty() && all.refusals.empty()) {
-        x_settings_wait = {};
+        x_settings_wait = x_positions_wait = {};
         x_schemas_read = {};
         co_return {};
     }

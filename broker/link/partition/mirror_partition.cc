@@ -480,13 +480,13 @@ void MirrorPartition::advance_phase(replica::Partition& partition) {
 void MirrorPartition::report_phase(const replica::Partition& partition, Report& report) const {
     const log::PartitionLog& log = partition.log();
     const bool has_epoch = report.leader_epoch >= x_record->epoch_floor;
+    // A follower in sync may lead next, and would bring its tail back.
+    const bool are_followers_cut =
+        std::ranges::none_of(uncut_followers(partition),
+                             [&](std::int32_t broker) { return partition.is_in_sync(broker); });
     if (x_record->phase == Phase::rewinding) {
-        // A follower in sync may lead next, and would bring the old log back.
-        const auto is_in_sync = [&](std::int32_t broker) { return partition.is_in_sync(broker); };
-        report.is_done =
-            has_epoch && !log.durability().is_syncing() &&
-            (x_rewind == nullptr ||
-             (x_rewind->is_done() && std::ranges::none_of(uncut_followers(partition), is_in_sync)));
+        report.is_done = has_epoch && !log.durability().is_syncing() &&
+                         (x_rewind == nullptr || (x_rewind->is_done() && are_followers_cut));
         report.problem = x_rewind == nullptr ? "" : x_rewind->problem();
         report.copied_end =
             std::max(log.log_end_offset(), x_rewind == nullptr ? -1 : x_rewind->common_end());
@@ -494,7 +494,7 @@ void MirrorPartition::report_phase(const replica::Partition& partition, Report& 
     }
     report.is_done = has_epoch && report.high_watermark == log.log_end_offset() &&
                      partition.knows_transactions() &&
-                     (x_record->phase == Phase::stopping || x_is_sealed);
+                     (x_record->phase == Phase::stopping || (x_is_sealed && are_followers_cut));
     report.problem = !partition.knows_transactions() ? "its damaged log awaits a repair"
                      : partition.is_under_min()      ? "too few replicas are in sync"
                      : x_record->phase == Phase::sealing && !x_is_sealed ? x_problem

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/link/partition/mirror_partition.h"
 #include "broker/log/partition/log_parts.h"
 #include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
@@ -55,6 +56,23 @@ TEST_CASE("Only a follower is told the offsets of a mirror that waits for its cu
     request.topics[0].partitions.emplace_back().timestamp = -1;
     const auto told = world.ask(request, 7)->topics.at(0).partitions.at(0);
     REQUIRE(told.offset == (request.replica_id == 2 ? 10 : -1));
+}
+
+TEST_CASE("A cut-over waits until each follower in sync has cut its tail") {
+    broker::testing::LoneBroker world;
+    world.lead("t", 1, {kLoneBrokerId, 2});
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    const auto record = std::make_shared<const mirror::MirrorRecord>(
+        mirror::MirrorRecord{.link = "l", .phase = mirror::Phase::sealing});
+    mirror::MirrorPartition copy(world.loop, *world.replicas, partition, record, [] {});
+    const auto is_done = [&] {
+        (void)copy.report();
+        world.disk.run_until_idle();
+        return copy.report().is_done;
+    };
+    REQUIRE_FALSE(is_done());
+    partition.fetched(2, 0);
+    REQUIRE(is_done());
 }
 
 }  // namespace log_rewind_test
