@@ -157,7 +157,7 @@ Future<> TopicCopy::add_partitions() {
 
 Job<> TopicCopy::take_topics() {
     if (const TopicChoice all = choose({}); all.created.empty() && all.refusals.empty()) {
-        x_settings_wait = x_positions_wait = {};
+        x_settings_wait = {};
         x_schemas_read = {};
         co_return {};
     }
@@ -224,13 +224,12 @@ Job<> TopicCopy::drop_positions(const std::vector<std::string>& names) {
         limits.push_back({.topic = name, .partition = 0, .offset = -1});
     }
     const Status dropped = co_await lower_group_offsets(x_link.controls, limits);
-    const Status attempt =
-        dropped ? Status()
-                : fail(Errc::busy,
-                       "a new topic waits until the positions of an earlier one are dropped: " +
-                           dropped.error().message);
-    co_return x_positions_wait.goes_on(attempt, x_link.controls.runtime.loop.now()) ? attempt
-                                                                                    : Status();
+    co_return dropped
+        ? dropped
+        : with_context(
+              fmt::format("{} is not created until old positions under its name can be dropped",
+                          summary_of(names)),
+              dropped);
 }
 
 // A broker that is down counts too, so that its absence does not leave a topic with too few replicas.

@@ -43,7 +43,6 @@ class TopicCopy {
     LinkContext& x_link;
     SettingsCopy& x_settings;
     SettingsWait x_settings_wait;
-    SettingsWait x_positions_wait;
     SourceLinks x_source_links;  // the last that were read
     Status x_schemas_read;
     bool x_has_changed = false;
