@@ -220,6 +220,7 @@ Job<> TopicCopy::create_with_settings(std::vector<std::string> names) {
 // then skip the first records of a mirror that has the same name.
 Job<> TopicCopy::drop_positions(const std::vector<std::string>& names) {
     std::vector<kafka::CommitLinkOffsetsRequest::Limit> limits;
+    limits.reserve(names.size());
     for (const std::string& name : names) {
         limits.push_back({.topic = name, .partition = 0, .offset = -1});
     }
