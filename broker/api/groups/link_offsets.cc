@@ -44,10 +44,11 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
             }
         }
         // A broker that still knows a deleted topic confirms nothing, and is asked again.
-        const bool spares = std::ranges::any_of(x_request.limits, [&](const Limit& limit) {
-            return limit.offset < 0 && x_services.metadata.topic(limit.topic) != nullptr;
-        });
-        if (!x_limits.empty() && !spares) {
+        const bool knows_deleted_topic =
+            std::ranges::any_of(x_request.limits, [&](const Limit& limit) {
+                return limit.offset < 0 && x_services.metadata.topic(limit.topic) != nullptr;
+            });
+        if (!x_limits.empty() && !knows_deleted_topic) {
             lower_all(open);
         }
         std::move(open).wait([self = shared_from_this(), call] { call.respond(self->x_response); });
@@ -163,7 +164,9 @@ class LinkCommits : public std::enable_shared_from_this<LinkCommits> {
             const std::int64_t linked =
                 limit->is_attached ? offset : std::min(own.linked, limit->offset);
             if (offset != own.offset || linked != own.linked || position.has_finished) {
-                changes.push_back({at, offset, -1, own.metadata, {}, linked});
+                // Metadata above a limit that was lowered since would make the removal fail.
+                changes.push_back(
+                    {at, offset, -1, limit->offset < 0 ? "" : own.metadata, {}, linked});
             }
         }
         return changes;

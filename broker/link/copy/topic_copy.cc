@@ -225,12 +225,10 @@ Job<> TopicCopy::drop_positions(const std::vector<std::string>& names) {
         limits.push_back({.topic = name, .partition = 0, .offset = -1});
     }
     const Status dropped = co_await lower_group_offsets(x_link.controls, limits);
-    co_return dropped
-        ? dropped
-        : with_context(
-              fmt::format("{} is not created until old positions under its name can be dropped",
-                          summary_of(names)),
-              dropped);
+    co_return with_context(
+        fmt::format("{} is not created until old positions under its name can be dropped",
+                    summary_of(names)),
+        dropped);
 }
 
 // A broker that is down counts too, so that its absence does not leave a topic with too few replicas.
