@@ -167,6 +167,16 @@ TEST_CASE(
     REQUIRE(world.leader.isr() == Ids{1, 2});
 }
 
+TEST_CASE("a leader that has missed an epoch forgets where its followers were") {
+    World world;
+    world.log_end = 7;
+    world.fetch(2, 7);
+    const std::int32_t step = GENERATE(1, 2);
+    world.state.leader_epoch += step;
+    world.leader.begin(world.state, 7, 0, world.now);
+    REQUIRE(world.leader.readable_at(7) == (step == 1 ? Ids{2} : Ids{}));
+}
+
 TEST_CASE("a follower that always had all of some time ago does not lag") {
     World world({1, 2}, {1, 2});
     for (int i = 0; i < 100; ++i) {
