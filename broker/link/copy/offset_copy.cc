@@ -564,8 +564,14 @@ Job<> lower_group_offsets(const Controls& controls,
             calls.push_back(send_offsets(*client, request));
         }
     }
+    std::string refusal;
     for (auto& call : calls) {
         const auto got = (co_await call).value_or(kafka::CommitLinkOffsetsResponse());
+        if (!got.groups.empty()) {
+            refusal = fmt::format("the positions of the group {} cannot be changed: {}",
+                                  got.groups.front().group_id,
+                                  kafka::name_of(kafka::ErrorCode{got.groups.front().error_code}));
+        }
         for (const std::int32_t index : got.coordinated_partitions) {
             left[index] = false;
             if (got.groups.empty()) {
@@ -576,8 +582,8 @@ Job<> lower_group_offsets(const Controls& controls,
     if (!left.empty()) {
         co_return fail(
             std::ranges::count(left | std::views::values, true) > 0 ? Errc::busy : Errc::not_found,
-            fmt::format("{} partitions of {} have no working coordinator; start their brokers",
-                        left.size(), kafka::kGroupTopic));
+            fmt::format("{} partitions of {} have no working coordinator; {}", left.size(),
+                        kafka::kGroupTopic, refusal.empty() ? "start their brokers" : refusal));
     }
     co_return {};
 }

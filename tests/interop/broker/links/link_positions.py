@@ -218,6 +218,29 @@ def positions_without_a_coordinator(sites):
         checks.check(f"the failover warns: {line}", line in output, output)
 
 
+def positions_of_a_deleted_topic(sites):
+    """A coordinator that is down during a deletion keeps the offsets. Their metadata exceeds its limit when it is back."""
+    settings = ["offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1", "default.replication.factor=1"]
+    east, west, link = sites.begin(west=sites.site("west", 2, settings))
+    link.create(".*")
+    west.committed("g")
+    home = west.router.call(("group", "g"), "FindCoordinator", 3, key="g")["node_id"]
+    west.router.call(CONTROLLER, "CreateTopics", 5, timeout_ms=30_000, topics=[
+        dict(name="u", num_partitions=-1, replication_factor=-1, assignments=[dict(partition_index=0, broker_ids=[1 - home])])])
+    west.router.call(("group", "g"), "OffsetCommit", 8, group_id="g", topics=[dict(name="u", partitions=[
+        dict(partition_index=0, committed_offset=7, committed_metadata="a long note")])])
+    west.brokers[home].stop()
+    west.delete("u")
+    east.write(place := east.create("u"), "first")
+    link.await_status("u is not created until old positions")
+    checks.check("no mirror is created while the coordinator is down", "u" not in west.topics(), west.topics())
+    west.brokers[home].settings.append("offset.metadata.max.bytes=4")
+    west.start()
+    link.run("status", "--wait")
+    checks.equal("the group has no position in the mirror", west.committed("g").get(place, -1), -1)
+    checks.equal("which has all records", west.values(place), east.values(place))
+
+
 def refused_positions(sites):
     east, _, link = sites.begin()
     east.commit("g", PLACE, 6)
@@ -473,7 +496,7 @@ def main(binaries, *names):
              settings_go_back, settings_after_a_failover, groups_that_cannot_follow,
              failover_after_the_wait, positions_without_a_coordinator, refused_positions,
              shortened_mirror, finished_beyond_the_end, queue_state_down, consumed_with_state_down, fetch_before_the_lowering,
-             reset_and_never_loaded, reset_with_state_down]
+             reset_and_never_loaded, reset_with_state_down, positions_of_a_deleted_topic]
     for case in [globals()[name] for name in names] or usual:
         with tempfile.TemporaryDirectory(prefix="positions-") as folder, contextlib.ExitStack() as stack:
             try:
