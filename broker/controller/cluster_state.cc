@@ -126,7 +126,7 @@ std::optional<PartitionState> ClusterState::end_write(const std::string& name,
 }
 
 bool ClusterState::has_restarted_leader(const PartitionInfo& partition) const {
-    return partition.state && partition.assignment.replicas.size() > 1 &&
+    return partition.state && (has_backup || partition.assignment.replicas.size() > 1) &&
            has_restarted(partition.state->leader, partition);
 }
 

@@ -99,6 +99,7 @@ class ClusterState {
     std::map<std::int32_t, LiveBroker> brokers;  // shutting down or not
     std::set<std::int32_t> shutting_down;
     EpochFloors floors;
+    bool has_backup = false;
 
     const Topics& topics() const { return x_topics; }
     // Assignments and writes are changed by the functions below only: the partitions of a broker are found by an index.
@@ -116,8 +117,8 @@ class ClusterState {
     // Whether the state of one of the broker's partitions is on its way to ZooKeeper.
     bool is_writing_for(std::int32_t broker_id) const { return x_writes.contains(broker_id); }
 
-    // The leader was started after it had been elected, and no controller saw it: it may have lost records that its followers have.
-    // In the same leader epoch others would take their place unnoticed.
+    // The leader was started after it had been elected, and no controller saw it: it may have lost records that its followers or
+    // the backup have. In the same leader epoch others would take their place unnoticed.
     bool has_restarted_leader(const PartitionInfo& partition) const;
     // The partition has had no leader since the coordinators were restored, and has several logs.
     bool is_restored(const PartitionInfo& partition) const;

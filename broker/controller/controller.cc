@@ -191,6 +191,7 @@ void Controller::elect(const ControllerView& view, WallTime now) {
     x_context.epoch_version = view.epoch_version + 1;  // what it will be
     x_context.is_epoch_marked = view.is_epoch_marked;
     x_context.state.floors = view.floors;
+    x_context.state.has_backup = x_context.options.has_backup;
     ControllerRecord record;
     record.broker_id = x_context.options.broker_id;
     record.timestamp = now.millis;

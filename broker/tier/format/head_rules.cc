@@ -42,7 +42,7 @@ bool have_all_returned(const Head& head, std::span<const std::int32_t> replicas)
                                [&](std::int32_t id) { return head.returned.contains(id); });
 }
 
-// The only replica keeps its leader epoch across a restart.
+// The only replica may keep its leader epoch across a restart.
 std::int64_t unchecked_start(const Head& head, const log::LeaderEpochs& epochs) {
     std::int64_t start = INT64_MAX;
     for (const auto& [epoch, offset] : epochs.entries()) {
