@@ -37,6 +37,7 @@ constexpr std::string_view kTier = "/millrace_tier";
 // The restores, and what the controllers tell each other about the backup.
 constexpr std::string_view kBackup = "/millrace_backup";
 constexpr std::string_view kBackupHead = "/millrace_backup/head";
+constexpr std::string_view kBackupWaiting = "/millrace_backup/waiting";
 // A child of kTier with this suffix behind a topic id orders the deletion of the topic's objects.
 constexpr std::string_view kDeletedTopicSuffix = ".deleted";
 

@@ -27,6 +27,16 @@ def read_all(site):
                                   "settings": site.settings("tiered", 1), "users": [user["user"] for user in users]}))
 
 
+def lose_log(site, backups, place):
+    """Afterwards only the coordinators know of the loss."""
+    site.stop()
+    shutil.rmtree(site.brokers[0].data / place)
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    site.write(place, "one", "two")
+    site.trim(place, 2)
+
+
 def record(rig, target):
     store = Directory(rig.folder / "bucket")
     origin, backups = backed_up(rig, store)
@@ -44,11 +54,13 @@ def record(rig, target):
     site, backups = restore_target(rig, store, 1, BACKUP)
     backups.restore()
     backups.confirm()
-    for place in site.create("deleted", settings=KEPT), plain:
+    for place in site.create("deleted", settings=KEPT), site.create("lost", settings=KEPT), plain:
         site.write(place, "after the restore")
     site.delete("deleted")
     backups.await_cut()
-    (rig.folder / "expected.json").write_text(json.dumps({"cluster": site.cluster_id(), "content": read_all(site)}, indent=1))
+    lose_log(site, backups, "lost-0")
+    expected = {"cluster": site.cluster_id(), "content": read_all(site), "waiting": 1}
+    (rig.folder / "expected.json").write_text(json.dumps(expected, indent=1))
     site.stop()
     site.coordinator.stop()
 
@@ -75,6 +87,9 @@ def check(rig, archive):
         shutil.copytree(root / name, folder, dirs_exist_ok=True)
     backups = Backups(site.start().router)
     rig.checks.equal(f"{archive.name}: its cluster opens", read_all(site), expected["content"])
+    if "waiting" in expected:
+        backups.wait(lambda found: found["missed_count"] == found["lost_partitions"] == expected["waiting"], "the lost log still waits")
+        backups.run("resume")
     backups.await_cut()
     rig.checks.equal(f"{archive.name}: it remembers its restore", len(backups.describe()["restores"]), 1)
     backups.restore(topic="deleted", new_name="again")

@@ -58,7 +58,7 @@ CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
 }
 
 CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-                   Guard guards)
+                   Guard guards, const std::set<PartitionId>& waiting)
     : x_cut(std::move(before)), x_guards(std::move(guards)) {
     Claims claims = highest_claims(reports);
     std::set<kafka::Uuid> present;
@@ -71,8 +71,8 @@ CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Repor
             x_cut.header.highest_epoch = std::max(x_cut.header.highest_epoch, epoch);
         }
         if (!topic.is_left_out && (own || topic.earlier_count > 0)) {
-            add_topic(topic, own ? std::move(own.mapped()) : std::map<std::int32_t, Led>(),
-                      reports);
+            add_topic(topic, own ? std::move(own.mapped()) : std::map<std::int32_t, Led>(), reports,
+                      waiting);
         }
     }
     std::erase_if(x_cut.topics, [&](const auto& entry) {
@@ -101,7 +101,7 @@ void CutDraft::queue_uploads() {
 }
 
 void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
-                         const Reports& reports) {
+                         const Reports& reports, const std::set<PartitionId>& waiting) {
     Shared<Topic>& shared = x_cut.topics[known.id];
     if (shared == nullptr) {
         x_new_topics.insert(known.id);
@@ -121,11 +121,11 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
         const std::int64_t end = has_claim ? claim->second.position.end_offset : -1;
         if (end >= 0 && (end >= restored_end(*topic.partitions[i]) ||
                          !is_guarded(*topic.partitions[i], claim->second.position))) {
-            Led& led = x_led.emplace_back(std::move(claim->second));
-            if (!is_current(*topic.partitions[i], led.position)) {
-                move_to(led.image.emplace(*topic.partitions[i]), led.position);
-            }
+            add_led(std::move(claim->second), *topic.partitions[i], waiting);
             continue;
+        }
+        if (end >= 0) {
+            x_shrunk.push_back(claim->second.position);
         }
         x_misses.add(fmt::format(
             "{}-{}: {}", known.name, i,
@@ -139,12 +139,25 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
     }
 }
 
-bool CutDraft::is_guarded(const Image& image, const Position& position) {
-    if (restored_end(image) <= image.start_offset || !x_guards || !x_guards(position)) {
-        return false;
+void CutDraft::add_led(Led led, const Image& image, const std::set<PartitionId>& waiting) {
+    led.needs_proof = waiting.contains({led.position.topic_id, led.position.index}) &&
+                      is_guarded(image, led.position);
+    if (led.needs_proof) {
+        led.image.emplace(image).is_missed = true;
+    } else if (!is_current(image, led.position)) {
+        move_to(led.image.emplace(image), led.position);
     }
-    x_shrunk.push_back(position);
-    return true;
+    x_led.push_back(std::move(led));
+}
+
+bool CutDraft::is_guarded(const Image& image, const Position& position) const {
+    return restored_end(image) > image.start_offset && x_guards && x_guards(position);
+}
+
+void CutDraft::keep_stored(Led& led) {
+    x_shrunk.push_back(led.position);
+    miss(led, kShrunkCause);
+    led.image.emplace(stored(led)).is_missed = true;
 }
 
 const Image& CutDraft::stored(const Led& led) const {
@@ -180,6 +193,9 @@ std::vector<UploadOrder> CutDraft::orders_for(std::int32_t broker, std::size_t c
         const Led& led = x_led[queue[i]];
         const Image& image = led.image ? *led.image : stored(led);
         orders.push_back((x_rewrites ? next_rewrite : next_upload)(image, led.position));
+        if (led.needs_proof) {
+            orders.back().to = kOnlyCompare;
+        }
     }
     return orders;
 }
@@ -195,10 +211,13 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
-        } else if (has_other_records(result) && is_guarded(stored(led), led.position)) {
-            miss(led, kShrunkCause);
-            image = stored(led);
-            image.is_missed = true;
+        } else if (led.needs_proof
+                       ? result.is_diverged || result.has_gaps
+                       : has_other_records(result) && is_guarded(stored(led), led.position)) {
+            keep_stored(led);
+        } else if (std::exchange(led.needs_proof, false)) {
+            move_to(image, led.position);
+            queue.push_back(place);
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
             queue.push_back(place);

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "broker/backup/format/image_rules.h"
+#include "broker/backup/format/tiered_part.h"
 
 namespace millrace::broker::archive {
 
@@ -34,8 +35,9 @@ class CutDraft {
  public:
     // Whether the image of a partition stays as it is when its log lacks records of it.
     using Guard = std::function<bool(const Position&)>;
+    // A guarded partition that is waiting stays as it is until its log proves to have those records.
     CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-             Guard guards = nullptr);
+             Guard guards = nullptr, const std::set<PartitionId>& waiting = {});
 
     // The brokers that have orders to get.
     std::vector<std::int32_t> busy_brokers() const;
@@ -68,17 +70,20 @@ class CutDraft {
         std::int32_t broker = -1;
         Position position;
         std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
+        bool needs_proof = false;
     };
     using Claims = std::map<kafka::Uuid, std::map<std::int32_t, Led>>;
 
     static Claims highest_claims(const Reports& reports);
     void add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
-                   const Reports& reports);
+                   const Reports& reports, const std::set<PartitionId>& waiting);
+    void add_led(Led led, const Image& image, const std::set<PartitionId>& waiting);
     void queue_uploads();
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
-    bool is_guarded(const Image& image, const Position& position);
+    bool is_guarded(const Image& image, const Position& position) const;
+    void keep_stored(Led& led);
 
     Cut x_cut;
     Guard x_guards;

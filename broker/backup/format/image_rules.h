@@ -17,6 +17,9 @@ inline constexpr std::uint32_t kPieceBytes = 8 << 20;
 // From this size on a piece has an object of its own, and is never merged.
 inline constexpr std::uint32_t kLargePieceBytes = kPieceBytes / 2;
 
+// The end of an order that only asks whether the log still has the last uploaded record.
+inline constexpr std::int64_t kOnlyCompare = -1;
+
 // Whether the image is already that of this position.
 bool is_current(const Image& image, const Position& position);
 // Moves the image to a position. It counts as missed until uploads have reached that.

@@ -79,6 +79,7 @@ class RangeUpload {
     Status pass_tiered(const replica::Partition& partition);
     Job<> compare_tiered();
     Job<Chunk> read_next();
+    Job<> prove_last_record();
     Job<> upload_chunks();
     void limit_cleaner(log::PartitionLog& log, const log::CompactionWatch::Limit& before) const;
 
@@ -116,8 +117,9 @@ Status RangeUpload::pass_tiered(const replica::Partition& partition) {
     return {};
 }
 
-// Tiered segments replace the pieces, but a lone broker with another disk writes other records in the
-// same epoch. The cleaner's limit tells if the last piece was read since this log was opened.
+// Tiered segments replace the pieces, but a lone broker that started with another disk and without the
+// backup has written other records in the same epoch. The cleaner's limit tells if the last piece was
+// read since this log was opened.
 Job<> RangeUpload::compare_tiered() {
     log::PartitionLog& log = CO_TRY(led())->log();
     const std::int64_t end = x_order.from;
@@ -160,6 +162,18 @@ Job<Chunk> RangeUpload::read_next() {
               .may_be_compacted = may_be_compacted(log)});
     CO_TRY(led());
     co_return chunk;
+}
+
+// The absence of a difference is no proof, since retention or the cleaner may have removed it.
+Job<> RangeUpload::prove_last_record() {
+    const log::PartitionLog& log = CO_TRY(led())->log();
+    x_result.has_gaps = !x_order.has_last_epoch || x_order.from <= log.log_start_offset() ||
+                        log.epochs().epoch_at(x_order.from - 1) != x_order.last_epoch;
+    if (!x_result.has_gaps && x_result.reached == x_order.from) {
+        const Chunk chunk = CO_TRY(co_await read_next());
+        x_result.has_gaps = chunk.is_diverged || chunk.is_uncompared;
+    }
+    co_return {};
 }
 
 // Returns only the errors of the store.
@@ -223,6 +237,10 @@ Job<UploadResult> RangeUpload::run() {
     }
     if (x_result.is_diverged) {
         co_return x_result;
+    }
+    if (x_order.to == archive::kOnlyCompare) {
+        const Status compared = co_await prove_last_record();
+        co_return compared ? x_result : UploadResult{.problem = compared.error().message};
     }
     const auto before = std::exchange((*partition)->log().compactions().limit,
                                       {0, x_context.now_ms() + kCleanerLimitMillis});

@@ -2,24 +2,64 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "broker/api/call/links.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/log.h"
+#include "lib/kafka/versioned.h"
 
 namespace millrace::broker::backup {
 namespace {
 
+using controller::paths::kBackupWaiting;
+
 constexpr std::size_t kStatesReadAtOnce = 64;
+constexpr std::ptrdiff_t kStoredPartitionsMax = 40'000;  // they fit into a znode
 constexpr events::Kind kLogBehindBackup{"log_behind_backup", "backup", LogLevel::warning,
                                         events::Weight::audit};
 
 bool is_missed_in(const archive::Cut& cut, const archive::PartitionId& id) {
     const auto topic = cut.topics.find(id.topic_id);
-    return topic != cut.topics.end() && topic->second->partitions.begin()[id.index]->is_missed;
+    return topic != cut.topics.end() && id.index >= 0 &&
+           id.index < std::ssize(topic->second->partitions) &&
+           topic->second->partitions.begin()[id.index]->is_missed;
 }
 
 }  // namespace
+
+Job<> ShrunkLogs::load() {
+    const Znodes::Node node = CO_TRY(co_await x_context.znodes.get(std::string(kBackupWaiting)));
+    const auto stored = node ? kafka::decode_versioned<kafka::ShrunkPartitions>(node->data)
+                             : kafka::ShrunkPartitions();
+    if (!stored) {
+        log_error("backup", "the znode {} is damaged, so the logs are judged anew: {}",
+                  kBackupWaiting, stored.error().message);
+        co_return co_await store();
+    }
+    for (const auto& partition : stored->partitions) {
+        x_stored.insert({partition.topic_id, partition.index});
+    }
+    x_waiting = x_stored;
+    co_return {};
+}
+
+Job<> ShrunkLogs::store() {
+    auto waiting = x_waiting;
+    kafka::ShrunkPartitions stored;
+    for (const archive::PartitionId& id : waiting | std::views::take(kStoredPartitionsMax)) {
+        stored.partitions.push_back({id.topic_id, id.index});
+    }
+    const std::string path(kBackupWaiting);
+    const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
+        return server::put(path, node, kafka::encode_versioned(stored, 0));
+    };
+    CO_TRY(co_await x_context.znodes.change(path, edit));
+    x_stored = std::move(waiting);
+    co_return {};
+}
 
 archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
     const auto before = std::exchange(x_mirrors, {});
@@ -74,9 +114,12 @@ Job<> ShrunkLogs::judge(Shared<archive::Cut> state, std::vector<archive::Positio
     for (auto* partitions : {&x_waiting, &x_accepted}) {
         std::erase_if(*partitions, [&](const auto& id) { return !is_missed_in(*state, id); });
     }
-    co_return co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce, [&](std::size_t i) {
-        return judge_one(*state, shrunk[i]);
-    });
+    CO_TRY(co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce,
+                                      [&](std::size_t i) { return judge_one(*state, shrunk[i]); }));
+    if (x_waiting != x_stored) {
+        CO_TRY(co_await store());
+    }
+    co_return {};
 }
 
 std::string ShrunkLogs::problem() const {

@@ -12,22 +12,26 @@ class ShrunkLogs {
  public:
     explicit ShrunkLogs(ControlContext& context) : x_context(context) {}
 
+    // Reads which partitions were waiting under the former controller.
+    Job<> load();
     // For the draft that follows this state.
     archive::CutDraft::Guard guard_after(const archive::Cut& state);
     // Takes the partitions that the guard has kept in this state.
     Job<> judge(Shared<archive::Cut> state, std::vector<archive::Position> shrunk);
     // The next cut follows all logs that wait for a decision.
     void accept_all() { x_accepted.merge(std::exchange(x_waiting, {})); }
-    std::size_t waiting_count() const { return x_waiting.size(); }
+    const std::set<archive::PartitionId>& waiting() const { return x_waiting; }
     // Empty unless a log waits.
     std::string problem() const;
     const std::set<kafka::Uuid>& mirrors() const { return x_mirrors; }
 
  private:
     Job<> judge_one(const archive::Cut& state, const archive::Position& position);
+    Job<> store();
 
     ControlContext& x_context;
     std::set<archive::PartitionId> x_waiting;
+    std::set<archive::PartitionId> x_stored;  // the waiting ones, as the znode has them
     std::set<archive::PartitionId> x_accepted;
     std::set<kafka::Uuid> x_mirrors;  // also former ones, until a cut has had all of them
     std::set<kafka::Uuid> x_present_mirrors;

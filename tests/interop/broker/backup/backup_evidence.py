@@ -245,6 +245,54 @@ def empty_disk_with_tiering(rig):
     rig.checks.check("after resume it has those of the broker", restored(rig, store, place) == site.values(place))
 
 
+def await_round(backups):
+    """Returns the number of partitions that wait after a round that has begun later than this call."""
+    backups.answer("seal")
+    backups.run("unseal")
+    return backups.describe()["lost_partitions"]
+
+
+def refilled_and_compacted(rig):
+    """The cleaner removes the batch that the backup would compare, before the backup can look."""
+    store, site, backups = begin(rig, settings=["log.cleaner.backoff.ms=50"])
+    place = site.create("state", settings={"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"})
+    site.send(place, [("old-key", "only-in-the-backup")])
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.folder / "broker-0/data")
+    store.folder.rename(away := rig.folder / "away")
+    store.folder.write_text("This is no directory.")
+    site.start()
+    wait(lambda: site.send(place, [("new-key", "filler")]) and site.records(place)[0][0] > 0, "the first batch is removed")
+    store.folder.unlink()
+    away.rename(store.folder)
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
+def vanished_difference(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "only-in-the-backup")
+    backups.await_cut()
+    site.stop()
+    (data := site.folder / "broker-0/data").rename(aside := rig.folder / "aside")
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    for value in "abc":
+        site.write(place, value)
+    site.trim(place, 2)
+    rig.checks.equal("the backup waits although the log begins after its end", await_round(backups), 1)
+    site.restart()
+    rig.checks.equal("so does the next controller", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+    site.stop()
+    shutil.rmtree(data)
+    aside.rename(data)
+    site.start().write(place, "later")
+    backups.await_cut()
+    rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
+
+
 def running_clone(rig):
     """The original is idle, so the clone finds nothing foreign."""
     store, site, backups = begin(rig)
@@ -353,7 +401,7 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering, whole_again]
+         empty_disk_with_tiering, whole_again, refilled_and_compacted, vanished_difference]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

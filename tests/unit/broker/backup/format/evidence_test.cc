@@ -99,13 +99,15 @@ struct TenRecords {
     Cut before{.topics = {{id, std::make_shared<const Topic>(
                                    Topic{"t", 1, {}, {std::make_shared<const Image>(image)}})}}};
 
-    CutDraft draft(std::int64_t end, bool guards) const {
+    CutDraft draft(std::int64_t end, bool guards, const std::set<PartitionId>& waiting = {}) const {
         Reports reports;
         reports.emplace(
             2, std::vector{Position{.topic_id = id, .leader_epoch = 5, .end_offset = end}});
-        return {before, {{id, "t", 1, 1, {2}, {5}}}, reports, [guards](const Position&) {
-                    return guards;
-                }};
+        return {before,
+                {{id, "t", 1, 1, {2}, {5}}},
+                reports,
+                [guards](const Position&) { return guards; },
+                waiting};
     }
 };
 
@@ -121,6 +123,22 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
     image.is_missed = true;
     REQUIRE((*next.cut().topics.at(id)->partitions[0] == image) == guards);
     REQUIRE(has_news(before, next.cut(), {}) == !guards);
+}
+
+TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
+    CutDraft next = draft(20, true, {{id, 0}});
+    REQUIRE(next.orders_for(2, 1).at(0).to == kOnlyCompare);
+    const UploadResult result =
+        GENERATE(UploadResult{}, UploadResult{.has_gaps = true}, UploadResult{.problem = "down"},
+                 UploadResult{.is_diverged = true, .has_tier = true});
+    next.take(2, std::vector{result});
+    if (result == UploadResult()) {
+        REQUIRE(next.orders_for(2, 1).at(0).to == 20);
+        return;
+    }
+    image.is_missed = true;
+    REQUIRE(next.misses().count == 1);
+    REQUIRE(*next.cut().topics.at(id)->partitions[0] == image);
 }
 
 TEST_CASE_METHOD(TenRecords,
