@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "lib/kafka/broker_protocol.h"
+#include "lib/kafka/ids.h"
 #include "lib/zk/client.h"
 
 namespace millrace::broker::controller {
@@ -24,6 +26,10 @@ struct ControllerOptions {
     std::size_t partitions_per_request = 100;  // of a LeaderAndIsr or StopReplica
     std::size_t operations_under_way = 2'000;  // at this many unanswered writes, topics wait
     std::size_t waiting_max = 10'000;          // requests that wait for producer ids
+    // Where a link's copy of a partition ended at its cut-over, or INT64_MAX.
+    std::function<std::int64_t(const kafka::TopicPartition&)> copy_end = [](const auto&) {
+        return INT64_MAX;
+    };
 };
 
 }  // namespace millrace::broker::controller

@@ -149,11 +149,11 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     std::ranges::sort(others, std::greater(), end_of);
     for (const std::int32_t id : others) {
         std::optional<bool> is_longer = extends(id, longest, decision);
-        if (is_longer.value_or(false) && !are_all_suspect) {
-            const bool has_missed_cut_over =
-                kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch);
-            is_longer =
-                has_missed_cut_over ? false : is_usable_beyond(id, longest.offset, decision);
+        if (is_longer.value_or(false) &&
+            kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch)) {
+            is_longer = are_all_suspect && longest.offset < x_copy_end;
+        } else if (is_longer.value_or(false) && !are_all_suspect) {
+            is_longer = is_usable_beyond(id, longest.offset, decision);
         }
         if (!is_longer) {
             return decision;

@@ -4,8 +4,8 @@
 // with the power. As leader it would make every other replica truncate them too (the "last replica standing" of KIP-966). So:
 // - of the ISR, the member with the latest leader epoch and then the longest log leads;
 // - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing. Unless all
-//   members are suspect, a damaged and uncommitted tail does not count, because no replica could repair or copy it,
-//   and neither does a tail of a mirror that has been cut over since;
+//   members are suspect, a damaged and uncommitted tail does not count, because no replica could repair or copy it.
+//   A tail of a mirror that has been cut over since counts only against a suspect member that lacks a part of the copy;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
 //   has those records: nobody leads until all have answered;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would;
@@ -45,8 +45,9 @@ class LogComparison {
     };
 
     // For the leader epoch in which the partition has no leader: no log changes during it.
-    explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false)
-        : x_leader_epoch(leader_epoch), x_is_restored(is_restored) {}
+    explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false,
+                           std::int64_t copy_end = INT64_MAX)
+        : x_leader_epoch(leader_epoch), x_is_restored(is_restored), x_copy_end(copy_end) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
@@ -82,6 +83,7 @@ class LogComparison {
 
     std::int32_t x_leader_epoch;
     bool x_is_restored;
+    std::int64_t x_copy_end;  // of a mirror that has been cut over
     std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };

@@ -249,6 +249,9 @@ void Node::make_controller() {
         return std::max(x_links->epoch_floor(topic),
                         backup::restore_floor(x_configs.of(topic_entity(topic))));
     };
+    options.core.copy_end = [this](const kafka::TopicPartition& at) {
+        return x_links->copy_end(at.topic, at.partition.value());
+    };
     options.unclean_election = [this](const std::string& topic) {
         return topic_settings(topic).unclean_leader_election;
     };

@@ -111,6 +111,13 @@ class BrokerLinks final : public LinkService {
         return record == nullptr || stored_record(topic) == nullptr ? 0 : record->epoch_floor;
     }
 
+    std::int64_t copy_end(const std::string& topic, std::int32_t partition) const override {
+        const auto record = value_or(x_mirrors.records(), topic, {});
+        const bool is_final = record != nullptr && (record->phase == mirror::Phase::promoted ||
+                                                    record->released.contains(partition));
+        return is_final ? value_or(record->cut_overs, partition, {INT64_MAX}).offset : INT64_MAX;
+    }
+
     std::int64_t owed_limit(const std::string& topic, std::int32_t partition) const override {
         const auto record = value_or(x_mirrors.records(), topic, {});
         const bool owes = record != nullptr && record->owes_limits;

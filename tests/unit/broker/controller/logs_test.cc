@@ -103,6 +103,16 @@ TEST_CASE("a tail that a cut-over has given up displaces only a member that is s
     REQUIRE(cluster.elected() == Ids{is_suspect || last_epoch > 1 ? 2 : 1});
 }
 
+TEST_CASE("a suspect member that has the whole copy leads before a tail that a cut-over gave up") {
+    const std::int64_t copy_end = GENERATE(2, 3);
+    LogComparison comparison(1'000'001, false, copy_end);
+    const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };
+    REQUIRE(decide().empty());
+    comparison.answered({1, 1'000'001}, LogEnd{1, 2}, true);
+    comparison.answered({2, 1'000'001}, LogEnd{1, 4}, false);
+    REQUIRE(decide() == Ids{copy_end == 2 ? 1 : 2});
+}
+
 TEST_CASE("a replica outside the ISR that stops answering displaces no member") {
     LogComparison comparison(5);
     const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };
