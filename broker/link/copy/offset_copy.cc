@@ -565,9 +565,11 @@ Job<> lower_group_offsets(const Controls& controls,
         }
     }
     std::string refusal;
+    std::size_t refused_count = 0;  // of the partitions that are left
     for (auto& call : calls) {
         const auto got = (co_await call).value_or(kafka::CommitLinkOffsetsResponse());
         if (!got.groups.empty()) {
+            refused_count += got.coordinated_partitions.size();
             refusal = fmt::format("the positions of the group {} cannot be changed: {}",
                                   got.groups.front().group_id,
                                   kafka::name_of(kafka::ErrorCode{got.groups.front().error_code}));
@@ -582,8 +584,11 @@ Job<> lower_group_offsets(const Controls& controls,
     if (!left.empty()) {
         co_return fail(
             std::ranges::count(left | std::views::values, true) > 0 ? Errc::busy : Errc::not_found,
-            fmt::format("{} partitions of {} have no working coordinator; {}", left.size(),
-                        kafka::kGroupTopic, refusal.empty() ? "start their brokers" : refusal));
+            left.size() <= refused_count
+                ? refusal
+                : fmt::format(
+                      "{} partitions of {} have no working coordinator; start their brokers",
+                      left.size() - refused_count, kafka::kGroupTopic));
     }
     co_return {};
 }
