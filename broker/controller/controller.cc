@@ -191,7 +191,6 @@ void Controller::elect(const ControllerView& view, WallTime now) {
     x_context.epoch_version = view.epoch_version + 1;  // what it will be
     x_context.is_epoch_marked = view.is_epoch_marked;
     x_context.state.floors = view.floors;
-    x_context.state.has_backup = x_context.options.has_backup;
     ControllerRecord record;
     record.broker_id = x_context.options.broker_id;
     record.timestamp = now.millis;
@@ -247,6 +246,7 @@ void Controller::become(std::int32_t epoch, std::int32_t epoch_version) {
 // All is read. Brokers must know each other's addresses before the first LeaderAndIsr names a leader.
 void Controller::activate() {
     x_context.phase = Phase::active;
+    x_context.state.has_backup = x_context.required_levels.has(kafka::Feature::backup);
     x_brokers.activate();
     for (const auto& [name, topic] : x_context.state.topics()) {
         x_context.dirty.insert(x_context.dirty.end(), name);

@@ -16,7 +16,6 @@ struct ControllerOptions {
     std::int32_t broker_id = -1;
     std::string listener;       // control.plane.listener.name, else the inter-broker listener
     bool delete_topics = true;  // delete.topic.enable
-    bool has_backup = false;    // millrace.backup.enable
     kafka::BrokerProtocol protocol;
     std::vector<zk::Acl> acl = zk::open_acl();
     std::int32_t imbalance_percentage = 10;  // leader.imbalance.per.broker.percentage

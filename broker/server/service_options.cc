@@ -53,7 +53,6 @@ ControllerDriverOptions controller_options(const settings::BrokerSettings& setti
     options.core = {.broker_id = broker_id,
                     .listener = listener,
                     .delete_topics = settings.delete_topics,
-                    .has_backup = settings.backup.is_enabled,
                     .protocol = settings::broker_protocol(settings.protocol_version),
                     .imbalance_percentage = settings.leader_imbalance_percentage};
     options.balance_every = settings.balance_leaders ? settings.leader_balance_every : 0s;
