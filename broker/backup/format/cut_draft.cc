@@ -58,7 +58,7 @@ CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
 }
 
 CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-                   Guard guards, const std::set<PartitionId>& waiting)
+                   Guard guards, const Losses& losses)
     : x_cut(std::move(before)), x_guards(std::move(guards)) {
     Claims claims = highest_claims(reports);
     std::set<kafka::Uuid> present;
@@ -72,7 +72,7 @@ CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Repor
         }
         if (!topic.is_left_out && (own || topic.earlier_count > 0)) {
             add_topic(topic, own ? std::move(own.mapped()) : std::map<std::int32_t, Led>(), reports,
-                      waiting);
+                      losses);
         }
     }
     std::erase_if(x_cut.topics, [&](const auto& entry) {
@@ -101,7 +101,7 @@ void CutDraft::queue_uploads() {
 }
 
 void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
-                         const Reports& reports, const std::set<PartitionId>& waiting) {
+                         const Reports& reports, const Losses& losses) {
     Shared<Topic>& shared = x_cut.topics[known.id];
     if (shared == nullptr) {
         x_new_topics.insert(known.id);
@@ -121,7 +121,7 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
         const std::int64_t end = has_claim ? claim->second.position.end_offset : -1;
         if (end >= 0 && (end >= restored_end(*topic.partitions[i]) ||
                          !is_guarded(*topic.partitions[i], claim->second.position))) {
-            add_led(std::move(claim->second), *topic.partitions[i], waiting);
+            add_led(std::move(claim->second), *topic.partitions[i], losses);
             continue;
         }
         if (end >= 0) {
@@ -139,11 +139,16 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
     }
 }
 
-void CutDraft::add_led(Led led, const Image& image, const std::set<PartitionId>& waiting) {
-    led.needs_proof = waiting.contains({led.position.topic_id, led.position.index}) &&
-                      is_guarded(image, led.position);
+void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
+    const PartitionId id{led.position.topic_id, led.position.index};
+    led.needs_proof = losses.waiting.contains(id) && is_guarded(image, led.position);
+    if (!led.needs_proof && (losses.waiting.contains(id) || losses.given_up.contains(id))) {
+        x_released.push_back(id);
+    }
     if (led.needs_proof) {
         led.image.emplace(image).is_missed = true;
+    } else if (losses.given_up.contains(id) && led.position.is_compacted) {
+        move_to(led.image.emplace(), led.position);
     } else if (!is_current(image, led.position)) {
         move_to(led.image.emplace(image), led.position);
     }
@@ -212,10 +217,11 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
             miss(led, result.problem);
             image.rewrite = {};
         } else if (led.needs_proof
-                       ? result.is_diverged || result.has_gaps
+                       ? result.is_diverged || result.common_end != image.uploaded_end
                        : has_other_records(result) && is_guarded(stored(led), led.position)) {
             keep_stored(led);
         } else if (std::exchange(led.needs_proof, false)) {
+            x_released.push_back({led.position.topic_id, led.position.index});
             move_to(image, led.position);
             queue.push_back(place);
         } else if (x_rewrites ? take_rewrite(image, result)

@@ -31,13 +31,20 @@ struct Misses {
     void add(std::string cause);
 };
 
+// The partitions whose logs have lacked records of the backup.
+struct Losses {
+    // If they are guarded, they stay as they are until their logs prove to have those records.
+    std::set<PartitionId> waiting = {};
+    // A compacted log may not show where it parts from the image, so it is uploaded again.
+    std::set<PartitionId> given_up = {};
+};
+
 class CutDraft {
  public:
     // Whether the image of a partition stays as it is when its log lacks records of it.
     using Guard = std::function<bool(const Position&)>;
-    // A guarded partition that is waiting stays as it is until its log proves to have those records.
     CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-             Guard guards = nullptr, const std::set<PartitionId>& waiting = {});
+             Guard guards = nullptr, const Losses& losses = {});
 
     // The brokers that have orders to get.
     std::vector<std::int32_t> busy_brokers() const;
@@ -64,6 +71,8 @@ class CutDraft {
     const Misses& misses() const { return x_misses; }
     // The partitions that are missed because of the guard.
     const std::vector<Position>& shrunk() const { return x_shrunk; }
+    // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
+    const std::vector<PartitionId>& released() const { return x_released; }
 
  private:
     struct Led {
@@ -76,8 +85,8 @@ class CutDraft {
 
     static Claims highest_claims(const Reports& reports);
     void add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
-                   const Reports& reports, const std::set<PartitionId>& waiting);
-    void add_led(Led led, const Image& image, const std::set<PartitionId>& waiting);
+                   const Reports& reports, const Losses& losses);
+    void add_led(Led led, const Image& image, const Losses& losses);
     void queue_uploads();
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);
@@ -88,6 +97,7 @@ class CutDraft {
     Cut x_cut;
     Guard x_guards;
     std::vector<Position> x_shrunk;
+    std::vector<PartitionId> x_released;
     std::vector<Led> x_led;  // in the order of topics and partitions
     std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker
     std::set<kafka::Uuid> x_new_topics;

@@ -17,7 +17,7 @@ inline constexpr std::uint32_t kPieceBytes = 8 << 20;
 // From this size on a piece has an object of its own, and is never merged.
 inline constexpr std::uint32_t kLargePieceBytes = kPieceBytes / 2;
 
-// The end of an order that only asks whether the log still has the last uploaded record.
+// As UploadOrder::to, this only asks whether the log still has the last uploaded record.
 inline constexpr std::int64_t kOnlyCompare = -1;
 
 // Whether the image is already that of this position.

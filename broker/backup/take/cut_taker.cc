@@ -49,7 +49,7 @@ void CutTaker::describe(kafka::DescribeBackupResponse& out) const {
     out.whole_at_ms = std::max(x_whole_at_ms, out.last_whole_cut.time_ms);
     out.missed_count = static_cast<std::int32_t>(x_misses.count);
     out.missed = x_misses.causes;
-    out.lost_partitions = static_cast<std::int32_t>(x_shrunk.waiting().size());
+    out.lost_partitions = static_cast<std::int32_t>(x_shrunk.losses().waiting.size());
     out.warnings = x_chain.warnings();
     if (x_chain.last() != nullptr) {
         out.key_fingerprint = x_chain.last()->header.key_fingerprint;
@@ -204,7 +204,7 @@ bool CutTaker::would_hide_whole_cut(const HeldInstant& instant) const {
     }
     const Duration age = x_context.broker.loop().now() - x_was_whole_at;
     const auto has_answered = [](const auto& report) { return report.second.has_value(); };
-    return is_sealed || !x_shrunk.waiting().empty() ||
+    return is_sealed || !x_shrunk.losses().waiting.empty() ||
            (to_millis(age) < idle_millis_max(x_context.broker.settings()) &&
             (age < kSilentBrokerTime || std::ranges::all_of(instant.reports, has_answered)));
 }
@@ -234,7 +234,7 @@ Job<> CutTaker::upload_and_append(archive::CutDraft& draft, const HeldInstant& i
         CO_TRY(co_await run_orders(draft, x_context.broker.loop().now() + kUploadTimeMax));
     }
     x_state = std::make_shared<const archive::Cut>(draft.cut());
-    CO_TRY(co_await x_shrunk.judge(x_state, draft.shrunk()));
+    CO_TRY(co_await x_shrunk.judge(x_state, draft));
     CO_TRY(checked);
     const bool is_whole = draft.misses().count == 0;
     if (!is_whole && would_hide_whole_cut(instant)) {
@@ -285,7 +285,7 @@ Job<> CutTaker::take_cut() {
     }
     x_is_rewriting = false;
     archive::CutDraft draft(*x_state, instant.topics, instant.reports,
-                            x_shrunk.guard_after(*x_state), x_shrunk.waiting());
+                            x_shrunk.guard_after(*x_state), x_shrunk.losses());
     fill_header(draft.header());
     CO_TRY(co_await x_export.bring_up_to_date(draft, x_backup, x_chain.next_number()));
     CO_TRY(co_await upload_and_append(draft, instant));

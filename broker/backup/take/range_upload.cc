@@ -117,9 +117,9 @@ Status RangeUpload::pass_tiered(const replica::Partition& partition) {
     return {};
 }
 
-// Tiered segments replace the pieces, but a lone broker that started with another disk and without the
-// backup has written other records in the same epoch. The cleaner's limit tells if the last piece was
-// read since this log was opened.
+// Tiered segments replace the pieces, but before version 0.9.1 a lone broker with another disk wrote
+// other records in the same epoch. The cleaner's limit tells if the last piece was read since this log
+// was opened.
 Job<> RangeUpload::compare_tiered() {
     log::PartitionLog& log = CO_TRY(led())->log();
     const std::int64_t end = x_order.from;
@@ -167,12 +167,13 @@ Job<Chunk> RangeUpload::read_next() {
 // The absence of a difference is no proof, since retention or the cleaner may have removed it.
 Job<> RangeUpload::prove_last_record() {
     const log::PartitionLog& log = CO_TRY(led())->log();
-    x_result.has_gaps = !x_order.has_last_epoch || x_order.from <= log.log_start_offset() ||
-                        log.epochs().epoch_at(x_order.from - 1) != x_order.last_epoch;
-    if (!x_result.has_gaps && x_result.reached == x_order.from) {
+    bool has_record = x_order.has_last_epoch && x_order.from > log.log_start_offset() &&
+                      log.epochs().epoch_at(x_order.from - 1) == x_order.last_epoch;
+    if (has_record && x_result.reached == x_order.from) {
         const Chunk chunk = CO_TRY(co_await read_next());
-        x_result.has_gaps = chunk.is_diverged || chunk.is_uncompared;
+        has_record = !chunk.is_diverged && !chunk.is_uncompared;
     }
+    x_result.common_end = has_record ? x_order.from : 0;
     co_return {};
 }
 

@@ -40,14 +40,17 @@ Job<> ShrunkLogs::load() {
         co_return co_await store();
     }
     for (const auto& partition : stored->partitions) {
-        x_stored.insert({partition.topic_id, partition.index});
+        // The taker loads again while the bucket is away, and resume may come between.
+        if (const archive::PartitionId id{partition.topic_id, partition.index};
+            x_stored.insert(id).second) {
+            x_losses.waiting.insert(id);
+        }
     }
-    x_waiting = x_stored;
     co_return {};
 }
 
 Job<> ShrunkLogs::store() {
-    auto waiting = x_waiting;
+    auto waiting = x_losses.waiting;
     kafka::ShrunkPartitions stored;
     for (const archive::PartitionId& id : waiting | std::views::take(kStoredPartitionsMax)) {
         stored.partitions.push_back({id.topic_id, id.index});
@@ -73,15 +76,16 @@ archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
         }
     }
     return [this](const archive::Position& position) {
-        return !x_mirrors.contains(position.topic_id) &&
-               !x_accepted.contains({position.topic_id, position.index});
+        const archive::PartitionId id{position.topic_id, position.index};
+        return x_losses.waiting.contains(id) ||
+               (!x_mirrors.contains(id.topic_id) && !x_accepted.contains(id));
     };
 }
 
 // Only an election that somebody has asked for explains a log that is quite empty.
 Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& position) {
     const archive::PartitionId id{position.topic_id, position.index};
-    if (x_waiting.contains(id) || x_accepted.contains(id)) {
+    if (x_losses.waiting.contains(id) || x_accepted.contains(id)) {
         co_return {};
     }
     const archive::Topic& topic = *state.topics.at(id.topic_id);
@@ -99,7 +103,7 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& 
         x_context.services.cluster.config_of(controller::paths::topic_entity(topic.name)));
     const bool is_explained = position.end_offset == 0 ? was_unclean && !own.unclean_leader_election
                                                        : was_unclean || !values.flush_before_ack;
-    (is_explained ? x_accepted : x_waiting).insert(id);
+    (is_explained ? x_accepted : x_losses.waiting).insert(id);
     x_context.services.events.emit(
         {kLogBehindBackup, events::of_partition({topic.name, kafka::PartitionId(id.index)}),
          is_explained
@@ -110,27 +114,37 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& 
     co_return {};
 }
 
-Job<> ShrunkLogs::judge(Shared<archive::Cut> state, std::vector<archive::Position> shrunk) {
-    for (auto* partitions : {&x_waiting, &x_accepted}) {
+Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& draft) {
+    for (const archive::PartitionId& id : draft.released()) {
+        x_losses.waiting.erase(id);
+        x_losses.given_up.erase(id);
+    }
+    for (auto* partitions : {&x_losses.waiting, &x_losses.given_up, &x_accepted}) {
         std::erase_if(*partitions, [&](const auto& id) { return !is_missed_in(*state, id); });
     }
+    const std::vector<archive::Position>& shrunk = draft.shrunk();
     CO_TRY(co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce,
                                       [&](std::size_t i) { return judge_one(*state, shrunk[i]); }));
-    if (x_waiting != x_stored) {
+    if (x_losses.waiting != x_stored) {
         CO_TRY(co_await store());
     }
     co_return {};
 }
 
+void ShrunkLogs::accept_all() {
+    x_losses.given_up.insert(x_losses.waiting.begin(), x_losses.waiting.end());
+    x_accepted.merge(std::exchange(x_losses.waiting, {}));
+}
+
 std::string ShrunkLogs::problem() const {
-    if (x_waiting.empty()) {
+    if (x_losses.waiting.empty()) {
         return "";
     }
     return fmt::format(
         "the brokers lack records that the backup has in {}, so a disk was replaced or has gone back "
         "to a copy. The backup keeps those records, and takes no new ones there. Restore the topics "
         "or the cluster, or accept the loss with millrace backup resume",
-        archive::counted(x_waiting.size(), "partition"));
+        archive::counted(x_losses.waiting.size(), "partition"));
 }
 
 }  // namespace millrace::broker::backup

@@ -16,11 +16,11 @@ class ShrunkLogs {
     Job<> load();
     // For the draft that follows this state.
     archive::CutDraft::Guard guard_after(const archive::Cut& state);
-    // Takes the partitions that the guard has kept in this state.
-    Job<> judge(Shared<archive::Cut> state, std::vector<archive::Position> shrunk);
+    // Takes the partitions that the draft of this state has kept or released.
+    Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);
     // The next cut follows all logs that wait for a decision.
-    void accept_all() { x_accepted.merge(std::exchange(x_waiting, {})); }
-    const std::set<archive::PartitionId>& waiting() const { return x_waiting; }
+    void accept_all();
+    const archive::Losses& losses() const { return x_losses; }
     // Empty unless a log waits.
     std::string problem() const;
     const std::set<kafka::Uuid>& mirrors() const { return x_mirrors; }
@@ -30,7 +30,7 @@ class ShrunkLogs {
     Job<> store();
 
     ControlContext& x_context;
-    std::set<archive::PartitionId> x_waiting;
+    archive::Losses x_losses;
     std::set<archive::PartitionId> x_stored;  // the waiting ones, as the znode has them
     std::set<archive::PartitionId> x_accepted;
     std::set<kafka::Uuid> x_mirrors;  // also former ones, until a cut has had all of them

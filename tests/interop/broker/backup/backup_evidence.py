@@ -252,22 +252,48 @@ def await_round(backups):
     return backups.describe()["lost_partitions"]
 
 
-def refilled_and_compacted(rig):
-    """The cleaner removes the batch that the backup would compare, before the backup can look."""
+def lose_compacted_log(rig):
+    """Leaves the broker stopped, with an empty disk."""
     store, site, backups = begin(rig, settings=["log.cleaner.backoff.ms=50"])
     place = site.create("state", settings={"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"})
+    site.restart()
     site.send(place, [("old-key", "only-in-the-backup")])
     backups.await_cut()
     site.stop()
     shutil.rmtree(site.folder / "broker-0/data")
-    store.folder.rename(away := rig.folder / "away")
-    store.folder.write_text("This is no directory.")
-    site.start()
-    wait(lambda: site.send(place, [("new-key", "filler")]) and site.records(place)[0][0] > 0, "the first batch is removed")
-    store.folder.unlink()
-    away.rename(store.folder)
+    return store, site, backups, place
+
+
+def remove_first_batch(site, place):
+    wait(lambda: site.send(place, [("a", "filler")]) and site.records(place)[0][0] > 0, "the first batch is removed")
+
+
+def refilled_and_compacted(rig):
+    """The cleaner removes the batch that the backup would compare, while the backup is switched off."""
+    store, site, backups, place = lose_compacted_log(rig)
+    site.brokers[0].settings.append("millrace.backup.enable=false")
+    remove_first_batch(site.start(), place)
+    site.brokers[0].settings.pop()
+    site.restart()
     backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
+def refilled_in_the_same_epoch(rig):
+    """Before version 0.9.1, the only replica kept its epoch."""
+    store, site, backups, place = lose_compacted_log(rig)
+    site.cluster.shell("set", "/brokers/topics/state/partitions/0/state",
+                       '{"controller_epoch":1,"leader":0,"version":1,"leader_epoch":0,"isr":[0]}')
+    rig.checks.equal("the epoch is used again", site.start().leader_epoch(place), 1)
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    site.send(place, [("a", "first")])
+    rig.checks.equal("the backup waits while the checksum differs", await_round(backups), 1)
+    remove_first_batch(site, place)
+    rig.checks.equal("and when the cleaner has removed that batch", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+    backups.run("resume")
+    backups.await_cut()
+    rig.checks.equal("after resume it has those of the broker alone", set(restored(rig, store, place)), {"filler"})
 
 
 def vanished_difference(rig):
@@ -401,7 +427,7 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering, whole_again, refilled_and_compacted, vanished_difference]
+         empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

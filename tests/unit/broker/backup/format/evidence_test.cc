@@ -99,15 +99,19 @@ struct TenRecords {
     Cut before{.topics = {{id, std::make_shared<const Topic>(
                                    Topic{"t", 1, {}, {std::make_shared<const Image>(image)}})}}};
 
-    CutDraft draft(std::int64_t end, bool guards, const std::set<PartitionId>& waiting = {}) const {
+    bool is_compacted = false;
+
+    CutDraft draft(std::int64_t end, bool guards, const Losses& losses = {}) const {
         Reports reports;
-        reports.emplace(
-            2, std::vector{Position{.topic_id = id, .leader_epoch = 5, .end_offset = end}});
+        reports.emplace(2, std::vector{Position{.topic_id = id,
+                                                .leader_epoch = 5,
+                                                .end_offset = end,
+                                                .is_compacted = is_compacted}});
         return {before,
                 {{id, "t", 1, 1, {2}, {5}}},
                 reports,
                 [guards](const Position&) { return guards; },
-                waiting};
+                losses};
     }
 };
 
@@ -126,19 +130,33 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
-    CutDraft next = draft(20, true, {{id, 0}});
+    CutDraft next = draft(20, true, {.waiting = {{id, 0}}});
     REQUIRE(next.orders_for(2, 1).at(0).to == kOnlyCompare);
     const UploadResult result =
-        GENERATE(UploadResult{}, UploadResult{.has_gaps = true}, UploadResult{.problem = "down"},
-                 UploadResult{.is_diverged = true, .has_tier = true});
+        GENERATE(UploadResult{.common_end = 10}, UploadResult{}, UploadResult{.problem = "down"},
+                 UploadResult{.is_diverged = true, .common_end = 10, .has_tier = true});
     next.take(2, std::vector{result});
-    if (result == UploadResult()) {
+    const bool is_proof = result == UploadResult{.common_end = 10};
+    REQUIRE(next.released().size() == (is_proof ? 1U : 0U));
+    if (is_proof) {
         REQUIRE(next.orders_for(2, 1).at(0).to == 20);
         return;
     }
     image.is_missed = true;
     REQUIRE(next.misses().count == 1);
     REQUIRE(*next.cut().topics.at(id)->partitions[0] == image);
+}
+
+TEST_CASE_METHOD(TenRecords, "A partition without records in the backup does not wait") {
+    before.topics.clear();
+    REQUIRE(draft(20, true, {.waiting = {{id, 0}}}).released().size() == 1);
+}
+
+TEST_CASE_METHOD(TenRecords, "A compacted log whose loss is accepted is uploaded again") {
+    is_compacted = GENERATE(false, true);
+    const CutDraft next = draft(20, false, {.given_up = {{id, 0}}});
+    REQUIRE(next.released().size() == 1);
+    REQUIRE(next.orders_for(2, 1).at(0).from == (is_compacted ? 0 : 10));
 }
 
 TEST_CASE_METHOD(TenRecords,
