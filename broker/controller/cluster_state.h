@@ -99,7 +99,7 @@ class ClusterState {
     std::map<std::int32_t, LiveBroker> brokers;  // shutting down or not
     std::set<std::int32_t> shutting_down;
     EpochFloors floors;
-    // The backup's level was raised when this controller began. It sees all later restarts itself.
+    // The backup's level was already raised, or unknown, when this controller began. It sees later restarts itself.
     bool has_backup = false;
 
     const Topics& topics() const { return x_topics; }

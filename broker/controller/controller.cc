@@ -246,7 +246,8 @@ void Controller::become(std::int32_t epoch, std::int32_t epoch_version) {
 // All is read. Brokers must know each other's addresses before the first LeaderAndIsr names a leader.
 void Controller::activate() {
     x_context.phase = Phase::active;
-    x_context.state.has_backup = x_context.required_levels.has(kafka::Feature::backup);
+    x_context.state.has_backup =
+        x_context.required_levels.has(kafka::Feature::backup) || x_features.is_damaged();
     x_brokers.activate();
     for (const auto& [name, topic] : x_context.state.topics()) {
         x_context.dirty.insert(x_context.dirty.end(), name);

@@ -31,6 +31,7 @@ class FeatureUpdates {
 
     void levels_read(const Result<LevelsRecord>& record);
     bool is_loaded() const { return x_is_loaded; }
+    bool is_damaged() const { return !x_damage.empty(); }
     // The token is answered within the request's timeout.
     void update(ControlToken token, const kafka::UpdateFeaturesRequest& request, Instant now);
     void reports_read(std::map<std::int32_t, FeatureReport> reports, Instant now);

@@ -151,7 +151,8 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         std::optional<bool> is_longer = extends(id, longest, decision);
         if (is_longer.value_or(false) &&
             kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch)) {
-            is_longer = are_all_suspect && longest.offset < x_copy_end;
+            // A member that ends later has a part of that tail, which is then committed.
+            is_longer = are_all_suspect && longest.offset != x_copy_end;
         } else if (is_longer.value_or(false) && !are_all_suspect) {
             is_longer = is_usable_beyond(id, longest.offset, decision);
         }

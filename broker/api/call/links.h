@@ -27,7 +27,7 @@ class Links {
     virtual bool is_mirror(const std::string& topic) const = 0;
     // The lowest leader epoch that the topic may have. After a cut-over, its own epochs begin there.
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
-    // Where the copy of a partition has ended, or INT64_MAX if the partition takes no writes yet.
+    // Where the copy of a partition has ended, or INT64_MAX if no cut-over of it is known.
     virtual std::int64_t copy_end(const std::string& topic, std::int32_t partition) const = 0;
     // The offset to which the positions in a partition have yet to be lowered, or INT64_MAX.
     virtual std::int64_t owed_limit(const std::string& topic, std::int32_t partition) const = 0;

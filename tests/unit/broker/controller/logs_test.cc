@@ -104,7 +104,7 @@ TEST_CASE("a tail that a cut-over has given up displaces only a member that is s
 }
 
 TEST_CASE("a suspect member that has the whole copy leads before a tail that a cut-over gave up") {
-    const std::int64_t copy_end = GENERATE(2, 3);
+    const std::int64_t copy_end = GENERATE(1, 2, 3);
     LogComparison comparison(1'000'001, false, copy_end);
     const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };
     REQUIRE(decide().empty());
