@@ -142,12 +142,13 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
 void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
     const PartitionId id{led.position.topic_id, led.position.index};
     led.needs_proof = losses.waiting.contains(id) && is_guarded(image, led.position);
-    if (!led.needs_proof && (losses.waiting.contains(id) || losses.given_up.contains(id))) {
+    const bool begins_anew = losses.given_up.contains(id) && led.position.is_compacted;
+    if (!led.needs_proof && (losses.waiting.contains(id) || begins_anew)) {
         x_released.push_back(id);
     }
     if (led.needs_proof) {
         led.image.emplace(image).is_missed = true;
-    } else if (losses.given_up.contains(id) && led.position.is_compacted) {
+    } else if (begins_anew) {
         move_to(led.image.emplace(), led.position);
     } else if (!is_current(image, led.position)) {
         move_to(led.image.emplace(image), led.position);

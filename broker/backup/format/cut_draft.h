@@ -35,7 +35,8 @@ struct Misses {
 struct Losses {
     // If they are guarded, they stay as they are until their logs prove to have those records.
     std::set<PartitionId> waiting = {};
-    // A compacted log may not show where it parts from the image, so it is uploaded again.
+    // A person has accepted their loss. A compacted one is uploaded again, because it may not show
+    // where it parts from the image.
     std::set<PartitionId> given_up = {};
 };
 

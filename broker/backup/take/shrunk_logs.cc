@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ranges>
 
 #include "broker/api/call/links.h"
@@ -37,7 +38,7 @@ Job<> ShrunkLogs::load() {
     if (!stored) {
         log_error("backup", "the znode {} is damaged, so the logs are judged anew: {}",
                   kBackupWaiting, stored.error().message);
-        co_return co_await store();
+        co_return co_await store({});
     }
     for (const auto& partition : stored->partitions) {
         // The taker loads again while the bucket is away, and resume may come between.
@@ -49,8 +50,7 @@ Job<> ShrunkLogs::load() {
     co_return {};
 }
 
-Job<> ShrunkLogs::store() {
-    auto waiting = x_losses.waiting;
+Job<> ShrunkLogs::store(std::set<archive::PartitionId> waiting) {
     kafka::ShrunkPartitions stored;
     for (const archive::PartitionId& id : waiting | std::views::take(kStoredPartitionsMax)) {
         stored.partitions.push_back({id.topic_id, id.index});
@@ -125,8 +125,21 @@ Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& dra
     const std::vector<archive::Position>& shrunk = draft.shrunk();
     CO_TRY(co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce,
                                       [&](std::size_t i) { return judge_one(*state, shrunk[i]); }));
-    if (x_losses.waiting != x_stored) {
-        CO_TRY(co_await store());
+    if (!std::ranges::includes(x_stored, x_losses.waiting)) {
+        auto all = x_stored;
+        all.insert(x_losses.waiting.begin(), x_losses.waiting.end());
+        CO_TRY(co_await store(std::move(all)));
+    }
+    co_return {};
+}
+
+Job<> ShrunkLogs::forget_settled() {
+    auto open = x_stored;
+    std::erase_if(open, [this](const auto& id) {
+        return !x_losses.waiting.contains(id) && !x_accepted.contains(id);
+    });
+    if (open != x_stored) {
+        CO_TRY(co_await store(std::move(open)));
     }
     co_return {};
 }

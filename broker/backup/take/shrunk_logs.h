@@ -18,6 +18,8 @@ class ShrunkLogs {
     archive::CutDraft::Guard guard_after(const archive::Cut& state);
     // Takes the partitions that the draft of this state has kept or released.
     Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);
+    // Call it when the judged state is in the bucket. Until then, the next controller has to wait too.
+    Job<> forget_settled();
     // The next cut follows all logs that wait for a decision.
     void accept_all();
     const archive::Losses& losses() const { return x_losses; }
@@ -27,11 +29,11 @@ class ShrunkLogs {
 
  private:
     Job<> judge_one(const archive::Cut& state, const archive::Position& position);
-    Job<> store();
+    Job<> store(std::set<archive::PartitionId> waiting);
 
     ControlContext& x_context;
     archive::Losses x_losses;
-    std::set<archive::PartitionId> x_stored;  // the waiting ones, as the znode has them
+    std::set<archive::PartitionId> x_stored;  // those that the next controller would wait for
     std::set<archive::PartitionId> x_accepted;
     std::set<kafka::Uuid> x_mirrors;  // also former ones, until a cut has had all of them
     std::set<kafka::Uuid> x_present_mirrors;

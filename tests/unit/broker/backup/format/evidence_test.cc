@@ -155,7 +155,7 @@ TEST_CASE_METHOD(TenRecords, "A partition without records in the backup does not
 TEST_CASE_METHOD(TenRecords, "A compacted log whose loss is accepted is uploaded again") {
     is_compacted = GENERATE(false, true);
     const CutDraft next = draft(20, false, {.given_up = {{id, 0}}});
-    REQUIRE(next.released().size() == 1);
+    REQUIRE(next.released().empty() != is_compacted);
     REQUIRE(next.orders_for(2, 1).at(0).from == (is_compacted ? 0 : 10));
 }
 
