@@ -151,8 +151,10 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         std::optional<bool> is_longer = extends(id, longest, decision);
         if (is_longer.value_or(false) &&
             kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch)) {
-            // A member that ends later has a part of that tail, which is then committed.
-            is_longer = are_all_suspect && longest.offset != x_copy_end;
+            // A member that ends later in a copied epoch has a part of that tail, which is then
+            // committed. One that retention has emptied may have had records of this cluster there.
+            is_longer = are_all_suspect && (longest.offset < x_copy_end ||
+                                            (longest.offset > x_copy_end && longest.epoch >= 0));
         } else if (is_longer.value_or(false) && !are_all_suspect) {
             is_longer = is_usable_beyond(id, longest.offset, decision);
         }

@@ -5,7 +5,7 @@
 // - of the ISR, the member with the latest leader epoch and then the longest log leads;
 // - a replica outside the ISR leads only if that member's log is a proper prefix of its own, which loses nothing. Unless all
 //   members are suspect, a damaged and uncommitted tail does not count, because no replica could repair or copy it.
-//   A tail of a mirror that has been cut over since counts only against a suspect member that does not end with the copy;
+//   A tail of a mirror that has been cut over since counts only against a suspect member that lacks committed records;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
 //   has those records: nobody leads until all have answered;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would;

@@ -105,12 +105,13 @@ TEST_CASE("a tail that a cut-over has given up displaces only a member that is s
 
 TEST_CASE("a suspect member that has the whole copy leads before a tail that a cut-over gave up") {
     const std::int64_t copy_end = GENERATE(1, 2, 3);
+    const std::int32_t epoch = GENERATE(1, -1);
     LogComparison comparison(1'000'001, false, copy_end);
     const auto decide = [&] { return comparison.decide({1, 2}, {1}, {}, false).isr; };
     REQUIRE(decide().empty());
-    comparison.answered({1, 1'000'001}, LogEnd{1, 2}, true);
+    comparison.answered({1, 1'000'001}, LogEnd{epoch, 2}, true);
     comparison.answered({2, 1'000'001}, LogEnd{1, 4}, false);
-    REQUIRE(decide() == Ids{copy_end == 2 ? 1 : 2});
+    REQUIRE(decide() == Ids{copy_end == 2 || (copy_end == 1 && epoch < 0) ? 1 : 2});
 }
 
 TEST_CASE("a replica outside the ISR that stops answering displaces no member") {
