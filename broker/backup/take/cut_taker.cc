@@ -249,11 +249,11 @@ Job<> CutTaker::upload_and_append(archive::CutDraft& draft, const HeldInstant& i
         x_state = x_chain.last();
         x_current_until_ms = time_ms;
     }
-    CO_TRY(co_await x_shrunk.forget_settled());
     x_current_until_ms = std::max(x_current_until_ms, time_ms);
     x_was_whole_at = is_whole ? x_context.broker.loop().now() : x_was_whole_at;
     x_misses = draft.misses();
     x_whole_at_ms = is_whole ? time_ms : x_whole_at_ms;
+    (void)co_await x_shrunk.forget_settled();  // the cut counts, and the next round tries again
     co_return {};
 }
 

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <ranges>
 
 #include "broker/api/call/links.h"
@@ -125,9 +124,10 @@ Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& dra
     const std::vector<archive::Position>& shrunk = draft.shrunk();
     CO_TRY(co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce,
                                       [&](std::size_t i) { return judge_one(*state, shrunk[i]); }));
-    if (!std::ranges::includes(x_stored, x_losses.waiting)) {
-        auto all = x_stored;
-        all.insert(x_losses.waiting.begin(), x_losses.waiting.end());
+    auto all = x_stored;
+    all.insert(x_losses.waiting.begin(), x_losses.waiting.end());
+    all.insert(x_losses.given_up.begin(), x_losses.given_up.end());
+    if (all != x_stored) {
         CO_TRY(co_await store(std::move(all)));
     }
     co_return {};
@@ -136,7 +136,7 @@ Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& dra
 Job<> ShrunkLogs::forget_settled() {
     auto open = x_stored;
     std::erase_if(open, [this](const auto& id) {
-        return !x_losses.waiting.contains(id) && !x_accepted.contains(id);
+        return !x_losses.waiting.contains(id) && !x_losses.given_up.contains(id);
     });
     if (open != x_stored) {
         CO_TRY(co_await store(std::move(open)));
