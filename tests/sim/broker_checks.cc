@@ -93,9 +93,11 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
     if (may_rewind) {
         return;
     }
+    // Between two looks it may have copied a part of what its leader has compacted.
     const bool has_started_anew = partition.log().config().cleanup_compact && partition.follows() &&
                                   std::ranges::count(latest.isr, x_node.broker_id()) == 0 &&
-                                  now.log_end_offset == now.log_start_offset;
+                                  (now.log_end_offset == now.log_start_offset ||
+                                   now.log_end_offset < partition.log().compaction_reach());
     CHECK(now.high_watermark >= before.high_watermark || has_started_anew,
           "a high watermark falls only when a compacted replica outside the ISR starts anew");
     CHECK(now.log_start_offset >= before.log_start_offset || now.judged_falls > before.judged_falls,

@@ -199,7 +199,11 @@ Status CutOverStage::check_partition(const Place& place, const CutOver& cut) {
         const std::int32_t epoch =
             view_of(old.batches.rbegin()->second).partition_leader_epoch().value();
         const std::int64_t told = TRY(x_sites.copy().admin.end_of_epoch(place, epoch));
-        if (told != cut.cut_over_offset) {
+        // A replica that has copied a compacted log notes an epoch at the first batch that was left.
+        const auto first_own = log.batches.lower_bound(cut.cut_over_offset);
+        const bool skips_only_gap = log.is_compacted() && told > cut.cut_over_offset &&
+                                    first_own != log.batches.end() && told <= first_own->first;
+        if (told != cut.cut_over_offset && !skips_only_gap) {
             return fail(Errc::conflict,
                         fmt::format("the source's epoch {} of {} ends at {} and not at {}", epoch,
                                     place.to_string(), told, cut.cut_over_offset));
@@ -236,12 +240,13 @@ Status CutOverStage::reverse() {
     for (const auto& [place, cut] : x_cuts) {
         old.site.replica_checks().expect_rewind(place.topic);
     }
-    old.workload().is_writing = x_sites.world().random().chance(0.5);
+    const bool is_live = old.workload().is_writing = x_sites.world().random().chance(0.5);
     x_sites.source().workload().is_writing = true;
     x_sites.plan_faults(4s);
     TRY(x_sites.create_link(true));
     x_sites.run_between(2'000, 6'000);
     TRY(x_sites.heal());
+    TRY(is_live ? set_late_tails_aside() : Status());
     TRY(x_sites.catch_up());
     old.site.replica_checks().end_rewinds();
     for (const auto& [place, log] : x_old_logs) {
@@ -261,6 +266,30 @@ Status CutOverStage::reverse() {
         for (const auto& [place, offset] :
              TRY(x_sites.source().admin.offsets_of(old.site.group()))) {
             TRY(old.admin.commit(old.site.group(), place, offset));
+        }
+        return {};
+    });
+}
+
+// If the order is interrupted, the link attaches the topics without a tail by itself, and cuts nothing.
+// A write just after that comparison stops such a topic.
+Status CutOverStage::set_late_tails_aside() {
+    return x_sites.eventually("the late tails are set aside", [&]() -> Status {
+        const LinkStatus status = TRY(x_sites.copy().admin.link_status());
+        for (const auto& topic : status.topics) {
+            const bool had_tail = std::ranges::any_of(x_cuts, [&](const auto& cut) {
+                return cut.first.topic == topic.name &&
+                       x_old_logs.at(cut.first).end > cut.second.cut_over_offset;
+            });
+            const bool is_asked = std::ranges::any_of(topic.partitions, [](const auto& partition) {
+                return partition.is_stopped && partition.problem.contains("--set-aside-tail");
+            });
+            if (is_asked && !had_tail) {
+                kafka::AlterLinkRequest request = x_sites.order_of(kafka::LinkAction::resume);
+                request.topics = topic.name;
+                request.remedy = std::to_underlying(kafka::LinkRemedy::set_aside_tail);
+                TRY(x_sites.copy().admin.alter_link(request));
+            }
         }
         return {};
     });

@@ -30,6 +30,7 @@ class CutOverStage {
     Status check_partition(const Place& place, const CutOver& cut);
     Status check_lowered(const std::string& group);
     Status check_tail_needs_consent();
+    Status set_late_tails_aside();
     Status check_tail_is_kept(const LogImage& old);
 
     LinkedSites& x_sites;
