@@ -30,8 +30,10 @@ bool is_outdated(ErrorCode error) {
 
 void Leader::begin(const Leadership& leadership, std::int64_t log_end, std::int64_t high_watermark,
                    Instant now) {
-    // In an epoch that this broker has missed, the followers may have followed another leader.
-    if (leadership.leader_epoch - 1 > x_leader_epoch) {
+    // In an epoch that this broker has missed, the followers may have followed another leader. A
+    // floor raises the epoch by many in one write.
+    if (leadership.leader_epoch - 1 > x_leader_epoch &&
+        leadership.partition_epoch - 1 != x_partition_epoch) {
         x_followers.clear();
     }
     const std::map<std::int32_t, Follower> before = std::exchange(x_followers, {});

@@ -172,9 +172,11 @@ TEST_CASE("a leader that has missed an epoch forgets where its followers were") 
     world.log_end = 7;
     world.fetch(2, 7);
     const std::int32_t step = GENERATE(1, 2);
+    const std::int32_t writes = GENERATE(1, 2);
     world.state.leader_epoch += step;
+    world.state.partition_epoch += writes;
     world.leader.begin(world.state, 7, 0, world.now);
-    REQUIRE(world.leader.readable_at(7) == (step == 1 ? Ids{2} : Ids{}));
+    REQUIRE(world.leader.readable_at(7) == (step == 1 || writes == 1 ? Ids{2} : Ids{}));
 }
 
 TEST_CASE("a follower that always had all of some time ago does not lag") {
