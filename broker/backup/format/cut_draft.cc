@@ -11,8 +11,6 @@
 namespace millrace::broker::archive {
 namespace {
 
-constexpr const char* kShrunkCause = "its log lacks records that the backup has";
-
 // A loss of tiered storage is reported as a divergence too, but without a common end.
 bool has_other_records(const UploadResult& result) {
     return result.is_diverged && (!result.has_tier || result.common_epoch != 0);
@@ -118,20 +116,14 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
             claim != claims.end() &&
             (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
         const std::int32_t leader = is_known ? known.leaders[i] : -1;
-        const std::int64_t end = has_claim ? claim->second.position.end_offset : -1;
-        if (end >= 0 && (end >= restored_end(*topic.partitions[i]) ||
-                         !is_guarded(*topic.partitions[i], claim->second.position))) {
+        if (has_claim && claim->second.position.end_offset >= 0) {
             add_led(std::move(claim->second), *topic.partitions[i], losses);
             continue;
         }
-        if (end >= 0) {
-            x_shrunk.push_back(claim->second.position);
-        }
         x_misses.add(fmt::format(
             "{}-{}: {}", known.name, i,
-            end >= 0    ? kShrunkCause
-            : has_claim ? "its new leader has not committed all records of the former one yet"
-                        : cause_without_claim(leader, reports)));
+            has_claim ? "its new leader has not committed all records of the former one yet"
+                      : cause_without_claim(leader, reports)));
         mark_as_missed(topic.partitions[i]);
     }
     if (shared == nullptr || *shared != topic) {
@@ -141,9 +133,11 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
 
 void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
     const PartitionId id{led.position.topic_id, led.position.index};
-    led.needs_proof = losses.waiting.contains(id) && is_guarded(image, led.position);
-    const bool begins_anew = losses.given_up.contains(id) && led.position.is_compacted;
-    if (!led.needs_proof && (losses.waiting.contains(id) || begins_anew)) {
+    const Loss loss = losses.contains(id) ? losses.at(id) : Loss::accepted;
+    led.needs_proof = (needs_proof(loss) || led.position.end_offset < restored_end(image)) &&
+                      is_guarded(image, led.position);
+    const bool begins_anew = loss == Loss::given_up && led.position.is_compacted;
+    if (!led.needs_proof && (needs_proof(loss) || begins_anew)) {
         x_released.push_back(id);
     }
     if (led.needs_proof) {
@@ -160,9 +154,11 @@ bool CutDraft::is_guarded(const Image& image, const Position& position) const {
     return restored_end(image) > image.start_offset && x_guards && x_guards(position);
 }
 
-void CutDraft::keep_stored(Led& led) {
-    x_shrunk.push_back(led.position);
-    miss(led, kShrunkCause);
+void CutDraft::keep_stored(Led& led, std::int64_t common_end) {
+    x_shrunk.push_back(
+        {{led.position.topic_id, led.position.index},
+         common_end > std::max(stored(led).start_offset, led.position.start_offset)});
+    miss(led, "its log lacks records that the backup has");
     led.image.emplace(stored(led)).is_missed = true;
 }
 
@@ -220,7 +216,7 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         } else if (led.needs_proof
                        ? result.is_diverged || result.common_end != image.uploaded_end
                        : has_other_records(result) && is_guarded(stored(led), led.position)) {
-            keep_stored(led);
+            keep_stored(led, result.common_end);
         } else if (std::exchange(led.needs_proof, false)) {
             x_released.push_back({led.position.topic_id, led.position.index});
             move_to(image, led.position);

@@ -31,13 +31,25 @@ struct Misses {
     void add(std::string cause);
 };
 
-// The partitions whose logs have lacked records of the backup.
-struct Losses {
-    // If they are guarded, they stay as they are until their logs prove to have those records.
-    std::set<PartitionId> waiting = {};
-    // A person has accepted their loss. A compacted one is uploaded again, because it may not show
+// The state of a partition whose log has lacked records of the backup, or may have.
+enum class Loss : std::uint8_t {
+    possible,  // it may have been waiting under the former controller
+    waiting,
+    // A person has accepted the loss. A compacted log is uploaded again, because it may not show
     // where it parts from the image.
-    std::set<PartitionId> given_up = {};
+    given_up,
+    accepted
+};
+using Losses = std::map<PartitionId, Loss>;
+
+// Whether a guarded image stays as it is until a log proves to have its last record.
+inline bool needs_proof(Loss loss) {
+    return loss == Loss::possible || loss == Loss::waiting;
+}
+
+struct ShrunkLog {
+    PartitionId id;
+    bool has_common_records = false;
 };
 
 class CutDraft {
@@ -71,7 +83,7 @@ class CutDraft {
     const Cut& cut();
     const Misses& misses() const { return x_misses; }
     // The partitions that are missed because of the guard.
-    const std::vector<Position>& shrunk() const { return x_shrunk; }
+    const std::vector<ShrunkLog>& shrunk() const { return x_shrunk; }
     // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
     const std::vector<PartitionId>& released() const { return x_released; }
 
@@ -93,11 +105,11 @@ class CutDraft {
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
     bool is_guarded(const Image& image, const Position& position) const;
-    void keep_stored(Led& led);
+    void keep_stored(Led& led, std::int64_t common_end);
 
     Cut x_cut;
     Guard x_guards;
-    std::vector<Position> x_shrunk;
+    std::vector<ShrunkLog> x_shrunk;
     std::vector<PartitionId> x_released;
     std::vector<Led> x_led;  // in the order of topics and partitions
     std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker

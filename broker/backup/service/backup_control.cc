@@ -135,8 +135,7 @@ void BackupControl::run(kafka::RunBackupCommandRequest request, const events::As
 }
 
 Job<CommandTickets::Response> BackupControl::resume(const events::Asker& by) {
-    if (const std::size_t count = x_taker ? x_taker->shrunk_logs().losses().waiting.size() : 0;
-        count > 0) {
+    if (const std::size_t count = x_taker ? x_taker->shrunk_logs().waiting_count() : 0; count > 0) {
         x_taker->shrunk_logs().accept_all();
         const std::string what =
             fmt::format("goes on without the records that the brokers lack in {}",

@@ -49,7 +49,7 @@ void CutTaker::describe(kafka::DescribeBackupResponse& out) const {
     out.whole_at_ms = std::max(x_whole_at_ms, out.last_whole_cut.time_ms);
     out.missed_count = static_cast<std::int32_t>(x_misses.count);
     out.missed = x_misses.causes;
-    out.lost_partitions = static_cast<std::int32_t>(x_shrunk.losses().waiting.size());
+    out.lost_partitions = static_cast<std::int32_t>(x_shrunk.waiting_count());
     out.warnings = x_chain.warnings();
     if (x_chain.last() != nullptr) {
         out.key_fingerprint = x_chain.last()->header.key_fingerprint;
@@ -204,7 +204,7 @@ bool CutTaker::would_hide_whole_cut(const HeldInstant& instant) const {
     }
     const Duration age = x_context.broker.loop().now() - x_was_whole_at;
     const auto has_answered = [](const auto& report) { return report.second.has_value(); };
-    return is_sealed || !x_shrunk.losses().waiting.empty() ||
+    return is_sealed || x_shrunk.waiting_count() > 0 ||
            (to_millis(age) < idle_millis_max(x_context.broker.settings()) &&
             (age < kSilentBrokerTime || std::ranges::all_of(instant.reports, has_answered)));
 }

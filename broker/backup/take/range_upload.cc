@@ -37,23 +37,27 @@ std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
 // crash has brought back have no known epoch, and only their checksum is compared.
 bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, UploadResult& result) {
     const std::int32_t epoch = log.epochs().epoch_at(order.from - 1);
+    const bool is_compacted = order.from <= horizon_of(log);
     if (!order.has_last_epoch || order.from <= log.log_start_offset() ||
-        (order.from <= log.high_watermark() && (epoch == order.last_epoch || epoch < 0))) {
+        (order.from <= log.high_watermark() &&
+         (epoch == order.last_epoch || (epoch < 0 && !is_compacted)))) {
         return false;
     }
     const log::EpochEnd end = log.epochs().end_of(order.last_epoch, log.log_end_offset());
     // A replica that has copied a compacted log notes each epoch at the first batch that was left.
     // A later batch of the same epoch shows that the logs are equal up to there (KIP-101). A link
     // may use an epoch twice, so the gap makes the controller upload the log again.
-    if (epoch < order.last_epoch && end.epoch == order.last_epoch &&
-        order.from <= horizon_of(log)) {
+    const std::int32_t shared_epoch = log.epochs().epoch_at(end.end_offset - 1);
+    if (is_compacted && epoch < order.last_epoch && shared_epoch == order.last_epoch) {
         result.has_gaps = true;
         return false;
     }
     result.is_diverged = true;
     result.common_epoch = end.epoch < 0 ? log.epochs().latest() : end.epoch;
-    result.common_end = std::min(
-        {end.epoch < 0 ? INT64_MAX : end.end_offset, log.high_watermark(), order.from - 1});
+    result.common_end = is_compacted && epoch < 0
+                            ? 0
+                            : std::min({end.epoch < 0 ? INT64_MAX : end.end_offset,
+                                        log.high_watermark(), order.from - 1});
     return true;
 }
 

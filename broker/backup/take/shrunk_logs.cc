@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <ranges>
 
 #include "broker/api/call/links.h"
@@ -14,6 +15,7 @@
 namespace millrace::broker::backup {
 namespace {
 
+using archive::Loss;
 using controller::paths::kBackupWaiting;
 
 constexpr std::size_t kStatesReadAtOnce = 64;
@@ -34,24 +36,29 @@ Job<> ShrunkLogs::load() {
     const Znodes::Node node = CO_TRY(co_await x_context.znodes.get(std::string(kBackupWaiting)));
     const auto stored = node ? kafka::decode_versioned<kafka::ShrunkPartitions>(node->data)
                              : kafka::ShrunkPartitions();
+    x_lacks_partitions = !stored || std::ssize(stored->partitions) >= kStoredPartitionsMax;
     if (!stored) {
-        log_error("backup", "the znode {} is damaged, so the logs are judged anew: {}",
+        log_error("backup",
+                  "the znode {} cannot be read, so each partition goes on only if its log has "
+                  "the last record of the backup: {}",
                   kBackupWaiting, stored.error().message);
-        co_return co_await store({});
+        co_return {};
     }
     for (const auto& partition : stored->partitions) {
         // The taker loads again while the bucket is away, and resume may come between.
-        if (const archive::PartitionId id{partition.topic_id, partition.index};
-            x_stored.insert(id).second) {
-            x_losses.waiting.insert(id);
-        }
+        const archive::PartitionId id{partition.topic_id, partition.index};
+        x_stored.insert(id);
+        x_losses.try_emplace(id, Loss::waiting);
     }
     co_return {};
 }
 
-Job<> ShrunkLogs::store(std::set<archive::PartitionId> waiting) {
+Job<> ShrunkLogs::store(std::set<archive::PartitionId> partitions) {
+    if (partitions == x_stored) {
+        co_return {};
+    }
     kafka::ShrunkPartitions stored;
-    for (const archive::PartitionId& id : waiting | std::views::take(kStoredPartitionsMax)) {
+    for (const archive::PartitionId& id : partitions | std::views::take(kStoredPartitionsMax)) {
         stored.partitions.push_back({id.topic_id, id.index});
     }
     const std::string path(kBackupWaiting);
@@ -59,13 +66,14 @@ Job<> ShrunkLogs::store(std::set<archive::PartitionId> waiting) {
         return server::put(path, node, kafka::encode_versioned(stored, 0));
     };
     CO_TRY(co_await x_context.znodes.change(path, edit));
-    x_stored = std::move(waiting);
+    x_stored = std::move(partitions);
     co_return {};
 }
 
 archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
     const auto before = std::exchange(x_mirrors, {});
     const auto were_mirrors = std::exchange(x_present_mirrors, {});
+    const bool doubts_all = std::exchange(x_lacks_partitions, false);
     for (const auto& [id, topic] : state.topics) {
         if (x_context.services.links->is_mirror(topic->name)) {
             x_present_mirrors.insert(id);
@@ -73,18 +81,22 @@ archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
         } else if (were_mirrors.contains(id) || (before.contains(id) && !topic->is_complete())) {
             x_mirrors.insert(id);
         }
+        for (std::int32_t index = 0; doubts_all && index < std::ssize(topic->partitions); ++index) {
+            x_losses.try_emplace({id, index}, Loss::possible);
+        }
     }
     return [this](const archive::Position& position) {
-        const archive::PartitionId id{position.topic_id, position.index};
-        return x_losses.waiting.contains(id) ||
-               (!x_mirrors.contains(id.topic_id) && !x_accepted.contains(id));
+        const auto loss = x_losses.find({position.topic_id, position.index});
+        return loss == x_losses.end() ? !x_mirrors.contains(position.topic_id)
+                                      : archive::needs_proof(loss->second);
     };
 }
 
-// Only an election that somebody has asked for explains a log that is quite empty.
-Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& position) {
-    const archive::PartitionId id{position.topic_id, position.index};
-    if (x_losses.waiting.contains(id) || x_accepted.contains(id)) {
+// An automatic unclean election explains a lost tail, but not a log that has nothing of the backup.
+Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog& log) {
+    const archive::PartitionId id = log.id;
+    const bool is_new = !x_losses.contains(id);
+    if (!is_new && x_losses.at(id) != Loss::possible) {
         co_return {};
     }
     const archive::Topic& topic = *state.topics.at(id.topic_id);
@@ -96,13 +108,12 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& 
         leadership &&
         leadership->last_unclean_epoch() >
             (image.pieces.empty() ? image.tier.last_epoch : image.pieces.back().last_epoch);
-    const auto& values = x_context.services.config.values();
     const settings::TopicSettings own = settings::with_own(
-        values.topics,
+        x_context.services.config.values().topics,
         x_context.services.cluster.config_of(controller::paths::topic_entity(topic.name)));
-    const bool is_explained = position.end_offset == 0 ? was_unclean && !own.unclean_leader_election
-                                                       : was_unclean || !values.flush_before_ack;
-    (is_explained ? x_accepted : x_losses.waiting).insert(id);
+    const bool is_explained =
+        is_new && was_unclean && (log.has_common_records || !own.unclean_leader_election);
+    x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(
         {kLogBehindBackup, events::of_partition({topic.name, kafka::PartitionId(id.index)}),
          is_explained
@@ -113,51 +124,56 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::Position& 
     co_return {};
 }
 
+std::set<archive::PartitionId> ShrunkLogs::unsettled() const {
+    std::set<archive::PartitionId> partitions;
+    for (const auto& [id, loss] : x_losses) {
+        if (loss != Loss::accepted) {
+            partitions.insert(partitions.end(), id);
+        }
+    }
+    return partitions;
+}
+
 Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& draft) {
     for (const archive::PartitionId& id : draft.released()) {
-        x_losses.waiting.erase(id);
-        x_losses.given_up.erase(id);
+        if (const auto loss = x_losses.find(id);
+            loss != x_losses.end() && !archive::needs_proof(loss->second)) {
+            loss->second = Loss::accepted;
+        } else {
+            x_losses.erase(id);
+        }
     }
-    for (auto* partitions : {&x_losses.waiting, &x_losses.given_up, &x_accepted}) {
-        std::erase_if(*partitions, [&](const auto& id) { return !is_missed_in(*state, id); });
-    }
-    const std::vector<archive::Position>& shrunk = draft.shrunk();
+    std::erase_if(x_losses, [&](const auto& loss) { return !is_missed_in(*state, loss.first); });
+    const std::vector<archive::ShrunkLog>& shrunk = draft.shrunk();
     CO_TRY(co_await jobs::in_parallel(shrunk.size(), kStatesReadAtOnce,
                                       [&](std::size_t i) { return judge_one(*state, shrunk[i]); }));
-    auto all = x_stored;
-    all.insert(x_losses.waiting.begin(), x_losses.waiting.end());
-    all.insert(x_losses.given_up.begin(), x_losses.given_up.end());
-    if (all != x_stored) {
-        CO_TRY(co_await store(std::move(all)));
-    }
-    co_return {};
+    auto all = unsettled();
+    all.insert(x_stored.begin(), x_stored.end());
+    co_return co_await store(std::move(all));
 }
 
 Job<> ShrunkLogs::forget_settled() {
-    auto open = x_stored;
-    std::erase_if(open, [this](const auto& id) {
-        return !x_losses.waiting.contains(id) && !x_losses.given_up.contains(id);
-    });
-    if (open != x_stored) {
-        CO_TRY(co_await store(std::move(open)));
-    }
-    co_return {};
+    return store(unsettled());
 }
 
 void ShrunkLogs::accept_all() {
-    x_losses.given_up.insert(x_losses.waiting.begin(), x_losses.waiting.end());
-    x_accepted.merge(std::exchange(x_losses.waiting, {}));
+    std::ranges::replace(x_losses | std::views::values, Loss::waiting, Loss::given_up);
+}
+
+std::size_t ShrunkLogs::waiting_count() const {
+    return static_cast<std::size_t>(
+        std::ranges::count(x_losses | std::views::values, Loss::waiting));
 }
 
 std::string ShrunkLogs::problem() const {
-    if (x_losses.waiting.empty()) {
+    if (waiting_count() == 0) {
         return "";
     }
     return fmt::format(
         "the brokers lack records that the backup has in {}, so a disk was replaced or has gone back "
         "to a copy. The backup keeps those records, and takes no new ones there. Restore the topics "
         "or the cluster, or accept the loss with millrace backup resume",
-        archive::counted(x_losses.waiting.size(), "partition"));
+        archive::counted(waiting_count(), "partition"));
 }
 
 }  // namespace millrace::broker::backup

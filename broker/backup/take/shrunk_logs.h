@@ -1,5 +1,5 @@
-// Decides about logs that lack records of the backup. The backup follows a log if an order or a
-// setting explains the loss. Otherwise its disk was replaced or has gone back, and a person decides.
+// Decides about logs that lack records of the backup. The backup follows a log if an unclean
+// election explains the loss. Otherwise its disk was replaced or has gone back, and a person decides.
 #pragma once
 
 #include "broker/backup/context/control_context.h"
@@ -23,19 +23,21 @@ class ShrunkLogs {
     // The next cut follows all logs that wait for a decision.
     void accept_all();
     const archive::Losses& losses() const { return x_losses; }
+    std::size_t waiting_count() const;
     // Empty unless a log waits.
     std::string problem() const;
     const std::set<kafka::Uuid>& mirrors() const { return x_mirrors; }
 
  private:
-    Job<> judge_one(const archive::Cut& state, const archive::Position& position);
-    Job<> store(std::set<archive::PartitionId> waiting);
+    Job<> judge_one(const archive::Cut& state, const archive::ShrunkLog& log);
+    std::set<archive::PartitionId> unsettled() const;
+    Job<> store(std::set<archive::PartitionId> partitions);
 
     ControlContext& x_context;
     archive::Losses x_losses;
     std::set<archive::PartitionId> x_stored;  // those that the next controller would wait for
-    std::set<archive::PartitionId> x_accepted;
-    std::set<kafka::Uuid> x_mirrors;  // also former ones, until a cut has had all of them
+    bool x_lacks_partitions = false;          // the stored list was full or unreadable
+    std::set<kafka::Uuid> x_mirrors;          // also former ones, until a cut has had all of them
     std::set<kafka::Uuid> x_present_mirrors;
 };
 

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import sys
 
-from harness.clients.aged_router import Fault
+from harness.clients.aged_router import CONTROLLER, Fault
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
 from harness.servers.backup_window import SHORT_WINDOW
@@ -252,15 +252,35 @@ def await_round(backups):
     return backups.describe()["lost_partitions"]
 
 
-def lose_compacted_log(rig):
-    """Leaves the broker stopped, with an empty disk."""
-    store, site, backups = begin(rig, settings=["log.cleaner.backoff.ms=50"])
+@contextlib.contextmanager
+def unseen(*brokers):
+    """Runs stopped brokers without the backup for a while, and then restarts them with it."""
+    def start():
+        for broker in brokers:
+            broker.spawn()
+        for broker in brokers:
+            broker.wait_ready()
+
+    for broker in brokers:
+        broker.settings.append("millrace.backup.enable=false")
+    start()
+    yield
+    for broker in brokers:
+        broker.stop()
+        broker.settings.pop()
+    start()
+
+
+def lose_compacted_log(rig, count=1):
+    """Leaves the brokers stopped, with empty disks."""
+    store, site, backups = begin(rig, count, ["log.cleaner.backoff.ms=50", "default.replication.factor=1", "min.insync.replicas=1"])
     place = site.create("state", settings={"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"})
     site.restart()
     site.send(place, [("old-key", "only-in-the-backup")])
     backups.await_cut()
     site.stop()
-    shutil.rmtree(site.folder / "broker-0/data")
+    for broker in site.brokers:
+        shutil.rmtree(broker.data)
     return store, site, backups, place
 
 
@@ -271,12 +291,54 @@ def remove_first_batch(site, place):
 def refilled_and_compacted(rig):
     """The cleaner removes the batch that the backup would compare, while the backup is switched off."""
     store, site, backups, place = lose_compacted_log(rig)
-    site.brokers[0].settings.append("millrace.backup.enable=false")
-    remove_first_batch(site.start(), place)
-    site.brokers[0].settings.pop()
-    site.restart()
+    with unseen(*site.brokers):
+        remove_first_batch(site, place)
     backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
+def refilled_compacted_and_copied(rig):
+    """The new leader knows no epoch at the end of the backup."""
+    store, site, backups, place = lose_compacted_log(rig, 2)
+    with unseen(*site.brokers):
+        remove_first_batch(site, place)
+        other = site.brokers[1 - site.leader(place).id]
+        site.router.call(CONTROLLER, "AlterPartitionReassignments", 0,
+                         topics=[dict(name="state", partitions=[dict(partition_index=0, replicas=[other.id])])])
+        wait(lambda: site.leader(place) is other, "the partition has moved")
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
+def refilled_without_syncs(rig):
+    store, site, backups = begin(rig, settings=["millrace.flush.before.ack=false"])
+    site.write(place := site.create("events"), "only-in", "the-backup")
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.brokers[0].data)
+    with unseen(*site.brokers):
+        site.write(place, "new")
+    rig.checks.equal("the setting does not explain the loss", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost records", restored(rig, store, place), ["only-in", "the-backup"])
+
+
+def automatic_unclean_election(rig):
+    """The elected replica lacks the tail of one topic, and all of the other."""
+    store, site, backups = begin(rig, 2, ["default.replication.factor=2", "min.insync.replicas=1", "unclean.leader.election.enable=true"])
+    places = [site.create("tail"), site.create("all")]
+    site.write(places[0], "common")
+    site.brokers[1].stop()
+    for place in places:
+        site.write(place, "only-in", "the-backup")
+    backups.await_cut()
+    site.brokers[0].stop()
+    with unseen(site.brokers[1]):
+        for place in places:
+            site.write(place, "new")
+    backups.wait(lambda found: found["lost_partitions"] and found["missed_count"] == 1 and not found["last_cut"]["is_whole"],
+                 "one partition waits")
+    rig.checks.equal("the backup follows only the log that has some of its records", restored(rig, store, *places, allows_partial=True),
+                     ["common", "new", "only-in", "the-backup"])
 
 
 def refilled_in_the_same_epoch(rig):
@@ -326,6 +388,27 @@ def vanished_difference(rig):
     site.start().write(place, "later")
     backups.await_cut()
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
+
+
+def damaged_list_of_waits(rig):
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "only-in-the-backup")
+    site.write(intact := site.create("intact"), "first")
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.brokers[0].data / place)
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    for value in "abc":
+        site.write(place, value)
+    site.trim(place, 2)
+    site.cluster.shell("set", "/millrace_backup/waiting", "garbage")
+    for controller in "the next controller", "the one after it":
+        site.restart()
+        site.write(intact, controller)
+        rig.checks.equal(f"{controller} waits for that partition alone", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record, and the new ones", restored(rig, store, place, intact, allows_partial=True),
+                     ["only-in-the-backup", *site.values(intact)])
 
 
 def running_clone(rig):
@@ -436,7 +519,8 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference]
+         empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
+         refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

@@ -119,10 +119,12 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
     const std::int64_t end = GENERATE(0, 9, 20);
     const bool guards = GENERATE(true, false);
     CutDraft next = draft(end, guards);
-    if (end > 10) {
-        next.take(2, std::vector{UploadResult{.is_diverged = true}});
+    const std::int64_t common_end = std::min<std::int64_t>(end, GENERATE(0, 5));
+    if (guards || end > 10) {
+        next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = common_end}});
     }
     REQUIRE(next.shrunk().size() == (guards ? 1U : 0U));
+    REQUIRE((!guards || next.shrunk()[0].has_common_records == (common_end > 0)));
     REQUIRE(next.busy_brokers().empty() == guards);
     image.is_missed = true;
     REQUIRE((*next.cut().topics.at(id)->partitions[0] == image) == guards);
@@ -130,7 +132,7 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
-    CutDraft next = draft(20, true, {.waiting = {{id, 0}}});
+    CutDraft next = draft(20, true, {{{id, 0}, GENERATE(Loss::waiting, Loss::possible)}});
     REQUIRE(next.orders_for(2, 1).at(0).to == kOnlyCompare);
     const UploadResult result =
         GENERATE(UploadResult{.common_end = 10}, UploadResult{}, UploadResult{.problem = "down"},
@@ -149,12 +151,12 @@ TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has 
 
 TEST_CASE_METHOD(TenRecords, "A partition without records in the backup does not wait") {
     before.topics.clear();
-    REQUIRE(draft(20, true, {.waiting = {{id, 0}}}).released().size() == 1);
+    REQUIRE(draft(20, true, {{{id, 0}, Loss::waiting}}).released().size() == 1);
 }
 
 TEST_CASE_METHOD(TenRecords, "A compacted log whose loss is accepted is uploaded again") {
     is_compacted = GENERATE(false, true);
-    const CutDraft next = draft(20, false, {.given_up = {{id, 0}}});
+    const CutDraft next = draft(20, false, {{{id, 0}, Loss::given_up}});
     REQUIRE(next.released().empty() != is_compacted);
     REQUIRE(next.orders_for(2, 1).at(0).from == (is_compacted ? 0 : 10));
 }
