@@ -6,9 +6,11 @@
 #endif
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <deque>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 namespace millrace::runtime {
@@ -16,6 +18,9 @@ namespace {
 
 // The allocator's thread caches serve smaller buffers faster than the pool.
 constexpr std::size_t kPooledFrom = std::size_t{14} * 1024;
+// jemalloc returns buffers of this size to the kernel at once, so each new one costs page faults.
+constexpr std::size_t kHugeFrom = std::size_t{8} << 20;
+constexpr Duration kTrimInterval = 1s;
 
 // Buffers are filled on one thread and released on another. The allocator would return them to the
 // kernel or spread them over its arenas, so the pool hands out the most recently used one instead.
@@ -63,12 +68,24 @@ class BufferPool {
 #endif
         std::vector<Block> evicted;  // freed after the lock is released
         const std::lock_guard lock(x_mutex);
+        if (block.capacity >= kHugeFrom) {
+            x_is_enlarged.store(x_had_huge = true, std::memory_order_relaxed);
+        }
         x_idle_bytes += block.capacity;
         x_idle.push_back(std::move(block));
-        while (x_idle_bytes > kPooledBytesMax) {
-            x_idle_bytes -= x_idle.front().capacity;
-            evicted.push_back(std::move(x_idle.front()));
-            x_idle.pop_front();
+        evict(evicted);
+    }
+
+    void trim(Instant now) {
+        if (!x_is_enlarged.load(std::memory_order_relaxed)) {
+            return;
+        }
+        std::vector<Block> evicted;  // freed after the lock is released
+        const std::lock_guard lock(x_mutex);
+        if (now >= x_trim_at) {
+            x_trim_at = now + kTrimInterval;
+            x_is_enlarged.store(std::exchange(x_had_huge, false), std::memory_order_relaxed);
+            evict(evicted);
         }
     }
 
@@ -78,9 +95,20 @@ class BufferPool {
     }
 
  private:
+    void evict(std::vector<Block>& evicted) {
+        while (x_idle_bytes > (x_is_enlarged ? kEnlargedPoolBytesMax : kPooledBytesMax)) {
+            x_idle_bytes -= x_idle.front().capacity;
+            evicted.push_back(std::move(x_idle.front()));
+            x_idle.pop_front();
+        }
+    }
+
     std::mutex x_mutex;
     std::deque<Block> x_idle;  // the most recently used one is last
     std::size_t x_idle_bytes = 0;
+    std::atomic<bool> x_is_enlarged = false;  // changed only under the lock
+    bool x_had_huge = false;                  // since the last trim
+    Instant x_trim_at;
 };
 
 }  // namespace
@@ -100,6 +128,10 @@ SharedBytes pooled_copy(BytesView bytes) {
     const SharedBuffer buffer = pooled_buffer(bytes.size());
     std::ranges::copy(bytes, buffer.data());
     return buffer.share(0, bytes.size());
+}
+
+void trim_buffer_pool(Instant now) {
+    BufferPool::instance().trim(now);
 }
 
 std::size_t pooled_bytes() {

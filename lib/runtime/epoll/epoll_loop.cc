@@ -9,6 +9,7 @@
 #include <array>
 
 #include "lib/base/check.h"
+#include "lib/runtime/buffer_pool.h"
 #include "lib/runtime/posix/posix_error.h"
 
 namespace millrace::runtime {
@@ -251,6 +252,7 @@ void EpollLoop::run_turn(Duration wait_max) {
     run_timers();
     end_turn();
     serve_backlogs();
+    trim_buffer_pool(x_now);
     const Instant end{read_clock(CLOCK_MONOTONIC)};
     monitor().note_turn(end, end - x_now);
 }
