@@ -19,6 +19,20 @@ Result<RestoreStatus> status_of(Cluster& cluster, std::int64_t id) {
     return fail(Errc::not_found, fmt::format("the controller knows no restore {}", id));
 }
 
+// A topic's restore may be done before an order whose answer was lost is repeated.
+Result<std::int64_t> order_restore(Cluster& cluster, const Command& order) {
+    auto response = cluster.insist(order);
+    if (!response &&
+        response.error().message.contains(fmt::format("the topic {} exists", order.new_name))) {
+        for (const RestoreStatus& status : TRY(cluster.describe()).restores) {
+            if (status.new_name == order.new_name && status.problem.empty()) {
+                return status.id;
+            }
+        }
+    }
+    return TRY(std::move(response)).restore_id;
+}
+
 // A restored topic has producer ids that no cluster gives out.
 void revive_producers(LogImage& log) {
     constexpr std::int64_t kRetired = std::int64_t{1} << 62;
@@ -78,7 +92,7 @@ Result<Cluster*> Restores::add_empty_cluster(Duration interval) {
 
 Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
                                         const Meanwhile& meanwhile) {
-    const std::int64_t id = TRY(target.insist(order)).restore_id;
+    const std::int64_t id = TRY(order_restore(target, order));
     if (meanwhile) {
         TRY(meanwhile());
     }
@@ -102,14 +116,14 @@ Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
     }
     TRY(target.heal());
     if (is_refused) {
-        return await_restore(target, TRY(target.insist(order)).restore_id, false);
+        return await_restore(target, TRY(order_restore(target, order)), false);
     }
     return status;
 }
 
 Result<RestoreStatus> Restores::restore_without_faults(Cluster& target, const Command& order) {
     ++x_checked;
-    return await_restore(target, TRY(target.insist(order)).restore_id, false);
+    return await_restore(target, TRY(order_restore(target, order)), false);
 }
 
 Result<RestoreStatus> Restores::await_restore(Cluster& target, std::int64_t id, bool has_faults) {

@@ -272,7 +272,7 @@ Status CutOverStage::reverse() {
 }
 
 // If the order is interrupted, the link attaches the topics without a tail by itself, and cuts nothing.
-// A write just after that comparison stops such a topic.
+// A write just after that comparison stops such a topic, and then at its cut-over offset.
 Status CutOverStage::set_late_tails_aside() {
     return x_sites.eventually("the late tails are set aside", [&]() -> Status {
         const LinkStatus status = TRY(x_sites.copy().admin.link_status());
@@ -281,8 +281,11 @@ Status CutOverStage::set_late_tails_aside() {
                 return cut.first.topic == topic.name &&
                        x_old_logs.at(cut.first).end > cut.second.cut_over_offset;
             });
-            const bool is_asked = std::ranges::any_of(topic.partitions, [](const auto& partition) {
-                return partition.is_stopped && partition.problem.contains("--set-aside-tail");
+            const bool is_asked = std::ranges::any_of(topic.partitions, [&](const auto& partition) {
+                const auto cut = x_cuts.find({topic.name, partition.index});
+                return partition.is_stopped && cut != x_cuts.end() &&
+                       partition.problem.contains(fmt::format("no longer has the offsets {} to",
+                                                              cut->second.cut_over_offset));
             });
             if (is_asked && !had_tail) {
                 kafka::AlterLinkRequest request = x_sites.order_of(kafka::LinkAction::resume);
