@@ -127,9 +127,7 @@ void Client::connect() {
         x_connection->stream->set_limits(
             {.input_bytes_max = x_options.response_bytes_max + kFrameLengthSize,
              .shared_input = x_options.shared_input});
-        if (x_options.fetches_for_replica) {
-            x_connection->stream->expect_frames(x_options.response_bytes_max);
-        }
+        x_connection->stream->expect_frames(x_options.response_bytes_max);
         greet();
     };
     const auto secured = x_options.tls && !x_options.fetches_for_replica
