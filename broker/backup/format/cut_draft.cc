@@ -142,6 +142,9 @@ void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
     }
     if (led.needs_proof) {
         led.image.emplace(image).is_missed = true;
+        if (!needs_proof(loss)) {
+            x_shorter.push_back(id);
+        }
     } else if (begins_anew) {
         move_to(led.image.emplace(), led.position);
     } else if (!is_current(image, led.position)) {

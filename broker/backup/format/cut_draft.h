@@ -33,7 +33,7 @@ struct Misses {
 
 // The state of a partition whose log has lacked records of the backup, or may have.
 enum class Loss : std::uint8_t {
-    possible,  // it may have been waiting under the former controller
+    possible,  // its log was shorter, or it may have been waiting under the former controller
     waiting,
     // A person has accepted the loss. A compacted log is uploaded again, because it may not show
     // where it parts from the image.
@@ -84,6 +84,8 @@ class CutDraft {
     const Misses& misses() const { return x_misses; }
     // The partitions that are missed because of the guard.
     const std::vector<ShrunkLog>& shrunk() const { return x_shrunk; }
+    // The guarded partitions whose logs end before their images, whether they were compared or not.
+    const std::vector<PartitionId>& shorter() const { return x_shorter; }
     // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
     const std::vector<PartitionId>& released() const { return x_released; }
 
@@ -110,6 +112,7 @@ class CutDraft {
     Cut x_cut;
     Guard x_guards;
     std::vector<ShrunkLog> x_shrunk;
+    std::vector<PartitionId> x_shorter;
     std::vector<PartitionId> x_released;
     std::vector<Led> x_led;  // in the order of topics and partitions
     std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker

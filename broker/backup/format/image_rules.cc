@@ -270,7 +270,6 @@ void move_to(Image& image, const Position& position) {
     }
     image.start_offset = std::max(image.start_offset, position.start_offset);
     image.end_offset = position.end_offset;
-    image.leader_epoch = position.leader_epoch;
     image.is_missed = true;
     trim_pieces(image);
 }
@@ -300,6 +299,7 @@ bool take_upload(Image& image, const Position& position, const UploadResult& res
         begin_anew(image, image.start_offset);
         return true;
     }
+    image.leader_epoch = position.leader_epoch;
     image.read_by =
         has_records(image) ? common_reader(image.read_by, result.read_by) : result.read_by;
     if (result.has_tier && result.tier.end_offset >= image.tier.end_offset) {

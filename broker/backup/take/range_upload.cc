@@ -34,7 +34,8 @@ std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
 }
 
 // Whether the log has the epoch of the last uploaded record at its offset. Deleted records that a
-// crash has brought back have no known epoch, and only their checksum is compared.
+// crash has brought back have no known epoch, so only their checksum is compared, unless the log is
+// compacted there.
 bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, UploadResult& result) {
     const std::int32_t epoch = log.epochs().epoch_at(order.from - 1);
     const bool is_compacted = order.from <= horizon_of(log);
@@ -54,10 +55,11 @@ bool note_divergence(const log::PartitionLog& log, const UploadOrder& order, Upl
     }
     result.is_diverged = true;
     result.common_epoch = end.epoch < 0 ? log.epochs().latest() : end.epoch;
-    result.common_end = is_compacted && epoch < 0
-                            ? 0
-                            : std::min({end.epoch < 0 ? INT64_MAX : end.end_offset,
-                                        log.high_watermark(), order.from - 1});
+    // A log with only later epochs has nothing in common, wherever the first of them begins.
+    const std::int64_t epoch_end = end.epoch < 0      ? INT64_MAX
+                                   : shared_epoch < 0 ? 0
+                                                      : end.end_offset;
+    result.common_end = std::min({epoch_end, log.high_watermark(), order.from - 1});
     return true;
 }
 

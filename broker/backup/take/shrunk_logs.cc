@@ -9,6 +9,7 @@
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 #include "lib/kafka/versioned.h"
 
@@ -78,11 +79,14 @@ archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
         if (x_context.services.links->is_mirror(topic->name)) {
             x_present_mirrors.insert(id);
             x_mirrors.insert(id);
-        } else if (were_mirrors.contains(id) || (before.contains(id) && !topic->is_complete())) {
+            continue;
+        }
+        if (were_mirrors.contains(id) || (before.contains(id) && !topic->is_complete())) {
             x_mirrors.insert(id);
         }
         for (std::int32_t index = 0; doubts_all && index < std::ssize(topic->partitions); ++index) {
             x_losses.try_emplace({id, index}, Loss::possible);
+            x_stored.insert({id, index});
         }
     }
     return [this](const archive::Position& position) {
@@ -95,8 +99,7 @@ archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
 // An automatic unclean election explains a lost tail, but not a log that has nothing of the backup.
 Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog& log) {
     const archive::PartitionId id = log.id;
-    const bool is_new = !x_losses.contains(id);
-    if (!is_new && x_losses.at(id) != Loss::possible) {
+    if (value_or(x_losses, id, Loss::possible) != Loss::possible) {
         co_return {};
     }
     const archive::Topic& topic = *state.topics.at(id.topic_id);
@@ -104,15 +107,13 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
     const Znodes::Node node = CO_TRY(
         co_await x_context.znodes.get(controller::paths::partition_state(topic.name, id.index)));
     const auto leadership = controller::decode_partition_state(data_of(node), 0);
-    const bool was_unclean =
-        leadership &&
-        leadership->last_unclean_epoch() >
-            (image.pieces.empty() ? image.tier.last_epoch : image.pieces.back().last_epoch);
+    // An election whose log has been compared with the image since explains no later loss.
+    const bool was_unclean = leadership && leadership->last_unclean_epoch() > image.leader_epoch;
     const settings::TopicSettings own = settings::with_own(
         x_context.services.config.values().topics,
         x_context.services.cluster.config_of(controller::paths::topic_entity(topic.name)));
     const bool is_explained =
-        is_new && was_unclean && (log.has_common_records || !own.unclean_leader_election);
+        was_unclean && (log.has_common_records || !own.unclean_leader_election);
     x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(
         {kLogBehindBackup, events::of_partition({topic.name, kafka::PartitionId(id.index)}),
@@ -135,6 +136,9 @@ std::set<archive::PartitionId> ShrunkLogs::unsettled() const {
 }
 
 Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& draft) {
+    for (const archive::PartitionId& id : draft.shorter()) {
+        x_losses.try_emplace(id, Loss::possible);
+    }
     for (const archive::PartitionId& id : draft.released()) {
         if (const auto loss = x_losses.find(id);
             loss != x_losses.end() && !archive::needs_proof(loss->second)) {
@@ -170,9 +174,10 @@ std::string ShrunkLogs::problem() const {
         return "";
     }
     return fmt::format(
-        "the brokers lack records that the backup has in {}, so a disk was replaced or has gone back "
-        "to a copy. The backup keeps those records, and takes no new ones there. Restore the topics "
-        "or the cluster, or accept the loss with millrace backup resume",
+        "the brokers lack records that the backup has in {}, or cannot prove that they have them. "
+        "Usually a disk was replaced or has gone back to a copy. The backup keeps those records, and "
+        "takes no new ones there. Restore the topics or the cluster, or accept the loss with "
+        "millrace backup resume",
         archive::counted(waiting_count(), "partition"));
 }
 

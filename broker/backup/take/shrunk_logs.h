@@ -1,5 +1,5 @@
 // Decides about logs that lack records of the backup. The backup follows a log if an unclean
-// election explains the loss. Otherwise its disk was replaced or has gone back, and a person decides.
+// election explains the loss. Otherwise the backup keeps the records, and a person decides.
 #pragma once
 
 #include "broker/backup/context/control_context.h"

@@ -272,7 +272,7 @@ Status CutOverStage::reverse() {
 }
 
 // If the order is interrupted, the link attaches the topics without a tail by itself, and cuts nothing.
-// A write just after that comparison stops such a topic, and then at its cut-over offset.
+// A write just after that comparison stops such a topic at its cut-over offset.
 Status CutOverStage::set_late_tails_aside() {
     return x_sites.eventually("the late tails are set aside", [&]() -> Status {
         const LinkStatus status = TRY(x_sites.copy().admin.link_status());

@@ -21,6 +21,8 @@ from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
 
 NOT_ENOUGH_REPLICAS = 19
 RARE_CUTS = ["millrace.backup.interval.ms=600000", "controlled.shutdown.retry.backoff.ms=100"]
+TWO_REPLICAS = ["default.replication.factor=2", "min.insync.replicas=1"]
+COMPACTED = {"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"}
 OTHER_SECRET = "millrace.backup.secret=another-secret-than-that"
 
 
@@ -271,10 +273,19 @@ def unseen(*brokers):
     start()
 
 
+@contextlib.contextmanager
+def bucket_away(store):
+    away = store.folder.rename(store.folder.with_name("away"))
+    store.folder.write_text("This is no directory.")
+    yield
+    store.folder.unlink()
+    away.rename(store.folder)
+
+
 def lose_compacted_log(rig, count=1):
     """Leaves the brokers stopped, with empty disks."""
     store, site, backups = begin(rig, count, ["log.cleaner.backoff.ms=50", "default.replication.factor=1", "min.insync.replicas=1"])
-    place = site.create("state", settings={"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"})
+    place = site.create("state", settings=COMPACTED)
     site.restart()
     site.send(place, [("old-key", "only-in-the-backup")])
     backups.await_cut()
@@ -324,7 +335,7 @@ def refilled_without_syncs(rig):
 
 def automatic_unclean_election(rig):
     """The elected replica lacks the tail of one topic, and all of the other."""
-    store, site, backups = begin(rig, 2, ["default.replication.factor=2", "min.insync.replicas=1", "unclean.leader.election.enable=true"])
+    store, site, backups = begin(rig, 2, [*TWO_REPLICAS, "unclean.leader.election.enable=true"])
     places = [site.create("tail"), site.create("all")]
     site.write(places[0], "common")
     site.brokers[1].stop()
@@ -341,6 +352,64 @@ def automatic_unclean_election(rig):
                      ["common", "new", "only-in", "the-backup"])
 
 
+def emptied_by_an_election_and_copied(rig):
+    """The first epoch of the copy begins at its first batch, after the start of the log."""
+    store, site, backups = begin(rig, 2, [*TWO_REPLICAS, "unclean.leader.election.enable=true", "log.cleaner.backoff.ms=50"])
+    place = site.create("state", settings=COMPACTED)
+    site.brokers[1].stop()
+    site.send(place, [(str(key), "only-in-the-backup") for key in range(1000)])
+    backups.await_cut()
+    site.brokers[0].stop()
+    with unseen(site.brokers[1]):
+        site.send(place, [("a", "removed")])
+        site.send(place, [("b", "kept")])
+        remove_first_batch(site, place)
+        shutil.rmtree(site.brokers[0].data)
+        site.brokers[0].settings.append("millrace.backup.enable=false")
+        site.start().elect(place, site.brokers[0])
+        site.stop()
+        site.brokers[0].settings.pop()
+        site.brokers[0].start()
+    rig.checks.equal("the backup waits", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost records", len(restored(rig, store, place)), 1000)
+
+
+def earlier_unclean_election(rig):
+    store, site, backups = begin(rig, 2, TWO_REPLICAS)
+    site.write(place := site.create("events"), "only-in-the-backup")
+    site.brokers[1].stop()
+    site.brokers[0].stop()
+    site.brokers[1].start()
+    site.router.call(CONTROLLER, "ElectLeaders", 1, election_type=1, timeout_ms=30_000,
+                     topic_partitions=[dict(topic="events", partitions=[0])])
+    site.start().offset(place)
+    backups.await_cut()
+    site.stop()
+    for broker in site.brokers:
+        shutil.rmtree(broker.data)
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    rig.checks.equal("an election that lost nothing explains no later loss", restored(rig, store, place), ["only-in-the-backup"])
+
+
+def lost_while_the_bucket_is_away(rig):
+    store, site, backups = begin(rig, 2, ["default.replication.factor=1", "min.insync.replicas=1"])
+    site.create("events", 2)
+    (other := site.brokers[1]).stop()
+    (place,) = (place for place in site.start().places("events") if site.leader(place) is other)
+    site.write(place, "only-in-the-backup")
+    backups.await_cut()
+    with bucket_away(store):
+        other.stop()
+        shutil.rmtree(other.data)
+        site.start().offset(place)
+        await_round(backups)
+        site.write(place, "a", "b", "c")
+        site.trim(place, 2)
+    backups.wait(lambda found: found["lost_partitions"], "the loss is remembered")
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
 def refilled_in_the_same_epoch(rig):
     """Before version 0.9.1, the only replica kept its epoch."""
     store, site, backups, place = lose_compacted_log(rig)
@@ -353,13 +422,10 @@ def refilled_in_the_same_epoch(rig):
     remove_first_batch(site, place)
     rig.checks.equal("and when the cleaner has removed that batch", await_round(backups), 1)
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
-    store.folder.rename(away := rig.folder / "away")
-    store.folder.write_text("This is no directory.")
-    backups.run("resume")
-    await_round(backups)
-    site.stop()
-    store.folder.unlink()
-    away.rename(store.folder)
+    with bucket_away(store):
+        backups.run("resume")
+        await_round(backups)
+        site.stop()
     site.start()
     rig.checks.equal("an order that has not reached the bucket leaves the next controller waiting", await_round(backups), 1)
     backups.run("resume")
@@ -409,6 +475,12 @@ def damaged_list_of_waits(rig):
         rig.checks.equal(f"{controller} waits for that partition alone", await_round(backups), 1)
     rig.checks.equal("a restore has the lost record, and the new ones", restored(rig, store, place, intact, allows_partial=True),
                      ["only-in-the-backup", *site.values(intact)])
+    backups.run("resume")
+    backups.await_cut()
+    site.cluster.shell("set", "/millrace_backup/waiting", "garbage")
+    site.restart()
+    backups.await_cut()
+    wait(lambda: "garbage" not in str(site.cluster.shell("get", "/millrace_backup/waiting")), "the list is written although nothing waits")
 
 
 def running_clone(rig):
@@ -520,7 +592,8 @@ def bucket_rule(rig):
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
          empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
-         refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits]
+         refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
+         emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
