@@ -25,6 +25,8 @@ class Links {
 
     // Whether the topic belongs to a link and has not been promoted.
     virtual bool is_mirror(const std::string& topic) const = 0;
+    // Whether the link is cutting logs of the topic on an order. It raises the floor afterwards.
+    virtual bool is_rewinding(const std::string& topic) const = 0;
     // The lowest leader epoch that the topic may have. After a cut-over, its own epochs begin there.
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
     // Where the copy of a partition has ended, or INT64_MAX if no cut-over of it is known.

@@ -7,6 +7,7 @@
 #include "broker/backup/format/choice.h"
 
 #include "lib/base/check.h"
+#include "lib/base/collections.h"
 
 namespace millrace::broker::archive {
 namespace {
@@ -56,8 +57,8 @@ CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
 }
 
 CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-                   Guard guards, const Losses& losses)
-    : x_cut(std::move(before)), x_guards(std::move(guards)) {
+                   const Losses& losses)
+    : x_cut(std::move(before)) {
     Claims claims = highest_claims(reports);
     std::set<kafka::Uuid> present;
     for (const KnownTopic& topic : known) {
@@ -133,16 +134,18 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
 
 void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
     const PartitionId id{led.position.topic_id, led.position.index};
-    const Loss loss = losses.contains(id) ? losses.at(id) : Loss::accepted;
-    led.needs_proof = (needs_proof(loss) || led.position.end_offset < restored_end(image)) &&
-                      is_guarded(image, led.position);
-    const bool begins_anew = loss == Loss::given_up && led.position.is_compacted;
-    if (!led.needs_proof && (needs_proof(loss) || begins_anew)) {
+    const Loss* const loss = find_value(losses, id);
+    const bool is_open = loss != nullptr && needs_proof(*loss);
+    led.is_guarded = restored_end(image) > image.start_offset && (loss == nullptr || is_open);
+    led.needs_proof = led.is_guarded && (is_open || led.position.end_offset < restored_end(image));
+    const bool begins_anew =
+        loss != nullptr && *loss == Loss::given_up && led.position.is_compacted;
+    if (!led.needs_proof && (is_open || begins_anew)) {
         x_released.push_back(id);
     }
     if (led.needs_proof) {
         led.image.emplace(image).is_missed = true;
-        if (!needs_proof(loss)) {
+        if (!is_open) {
             x_shorter.push_back(id);
         }
     } else if (begins_anew) {
@@ -151,10 +154,6 @@ void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
         move_to(led.image.emplace(image), led.position);
     }
     x_led.push_back(std::move(led));
-}
-
-bool CutDraft::is_guarded(const Image& image, const Position& position) const {
-    return restored_end(image) > image.start_offset && x_guards && x_guards(position);
 }
 
 void CutDraft::keep_stored(Led& led, std::int64_t common_end) {
@@ -216,9 +215,8 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
-        } else if (led.needs_proof
-                       ? result.is_diverged || result.common_end != image.uploaded_end
-                       : has_other_records(result) && is_guarded(stored(led), led.position)) {
+        } else if (led.needs_proof ? result.is_diverged || result.common_end != image.uploaded_end
+                                   : has_other_records(result) && led.is_guarded) {
             keep_stored(led, result.common_end);
         } else if (std::exchange(led.needs_proof, false)) {
             x_released.push_back({led.position.topic_id, led.position.index});

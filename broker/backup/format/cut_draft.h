@@ -3,7 +3,6 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 
 #include "broker/backup/format/image_rules.h"
 #include "broker/backup/format/tiered_part.h"
@@ -42,7 +41,7 @@ enum class Loss : std::uint8_t {
 };
 using Losses = std::map<PartitionId, Loss>;
 
-// Whether a guarded image stays as it is until a log proves to have its last record.
+// Whether an image stays as it is until a log proves to have its last record.
 inline bool needs_proof(Loss loss) {
     return loss == Loss::possible || loss == Loss::waiting;
 }
@@ -54,10 +53,9 @@ struct ShrunkLog {
 
 class CutDraft {
  public:
-    // Whether the image of a partition stays as it is when its log lacks records of it.
-    using Guard = std::function<bool(const Position&)>;
+    // An image stays as it is when its log lacks records of it, unless that loss is accepted.
     CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-             Guard guards = nullptr, const Losses& losses = {});
+             const Losses& losses = {});
 
     // The brokers that have orders to get.
     std::vector<std::int32_t> busy_brokers() const;
@@ -94,6 +92,7 @@ class CutDraft {
         std::int32_t broker = -1;
         Position position;
         std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
+        bool is_guarded = false;  // the image has records, and no loss of them is accepted
         bool needs_proof = false;
     };
     using Claims = std::map<kafka::Uuid, std::map<std::int32_t, Led>>;
@@ -106,11 +105,9 @@ class CutDraft {
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
-    bool is_guarded(const Image& image, const Position& position) const;
     void keep_stored(Led& led, std::int64_t common_end);
 
     Cut x_cut;
-    Guard x_guards;
     std::vector<ShrunkLog> x_shrunk;
     std::vector<PartitionId> x_shorter;
     std::vector<PartitionId> x_released;

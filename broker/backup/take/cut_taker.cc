@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "broker/api/call/links.h"
 #include "broker/backup/context/cluster_facts.h"
 #include "lib/base/limited_log.h"
 
@@ -197,9 +198,14 @@ bool CutTaker::needs_writing(const archive::Cut& cut, bool is_whole, std::int64_
 bool CutTaker::would_hide_whole_cut(const HeldInstant& instant) const {
     const Shared<archive::Cut>& last = x_chain.last();
     const bool is_sealed = x_context.services.replicas.hold().is_sealed();
+    std::set<kafka::Uuid> mirrors;  // a seal does not stop them
+    for (const auto& [id, topic] : x_state->topics) {
+        if (is_sealed && x_context.services.links->is_mirror(topic->name)) {
+            mirrors.insert(id);
+        }
+    }
     if (last == nullptr || !last->name.is_whole || x_check.has_damage() ||
-        archive::has_news(*last, *x_state,
-                          is_sealed ? x_shrunk.mirrors() : std::set<kafka::Uuid>())) {
+        archive::has_news(*last, *x_state, mirrors)) {
         return false;
     }
     const Duration age = x_context.broker.loop().now() - x_was_whole_at;
@@ -266,6 +272,7 @@ Job<> CutTaker::take_cut() {
     if (x_state == nullptr) {
         CO_TRY(co_await x_shrunk.load());
         x_state = std::make_shared<const archive::Cut>(CO_TRY(co_await x_chain.open()));
+        x_shrunk.complete_from(*x_state);
     }
     if (const auto lost = std::exchange(x_lost, {})) {
         x_chain.doubt_last();
@@ -285,8 +292,7 @@ Job<> CutTaker::take_cut() {
         x_chain.end_plain_form();
     }
     x_is_rewriting = false;
-    archive::CutDraft draft(*x_state, instant.topics, instant.reports,
-                            x_shrunk.guard_after(*x_state), x_shrunk.losses());
+    archive::CutDraft draft(*x_state, instant.topics, instant.reports, x_shrunk.losses());
     fill_header(draft.header());
     CO_TRY(co_await x_export.bring_up_to_date(draft, x_backup, x_chain.next_number()));
     CO_TRY(co_await upload_and_append(draft, instant));

@@ -11,6 +11,7 @@
 #include "broker/settings/topic_values.h"
 #include "lib/base/collections.h"
 #include "lib/base/log.h"
+#include "lib/kafka/cut_over_epochs.h"
 #include "lib/kafka/versioned.h"
 
 namespace millrace::broker::backup {
@@ -29,6 +30,32 @@ bool is_missed_in(const archive::Cut& cut, const archive::PartitionId& id) {
     return topic != cut.topics.end() && id.index >= 0 &&
            id.index < std::ssize(topic->second->partitions) &&
            topic->second->partitions.begin()[id.index]->is_missed;
+}
+
+struct Cause {
+    const char* text = "";
+    bool explains_tail = false;
+    bool is_order = false;  // it also explains a log that has nothing of the backup
+};
+
+// Only what has happened since the log was last compared with the image counts. The controller marks
+// each floor of a link as an unclean election. A cut-over removes nothing, but it may hide an order.
+Cause cause_of_loss(const api::Services& services, const std::string& topic,
+                    const archive::Image& image, std::int32_t unclean_epoch) {
+    const std::int32_t floor = services.links->epoch_floor(topic);
+    const bool is_cut_over =
+        kafka::cut_over_of(std::max(floor, unclean_epoch)) > kafka::cut_over_of(image.leader_epoch);
+    const bool is_rewinding = services.links->is_rewinding(topic);
+    if (is_rewinding || floor > image.leader_epoch) {
+        return {"of an order to a link", true, is_rewinding || !is_cut_over};
+    }
+    if (unclean_epoch <= image.leader_epoch) {
+        return {};
+    }
+    const settings::TopicSettings own =
+        settings::with_own(services.config.values().topics,
+                           services.cluster.config_of(controller::paths::topic_entity(topic)));
+    return {"of an unclean election", true, !own.unclean_leader_election && !is_cut_over};
 }
 
 }  // namespace
@@ -71,32 +98,18 @@ Job<> ShrunkLogs::store(std::set<archive::PartitionId> partitions) {
     co_return {};
 }
 
-archive::CutDraft::Guard ShrunkLogs::guard_after(const archive::Cut& state) {
-    const auto before = std::exchange(x_mirrors, {});
-    const auto were_mirrors = std::exchange(x_present_mirrors, {});
-    const bool doubts_all = std::exchange(x_lacks_partitions, false);
+void ShrunkLogs::complete_from(const archive::Cut& state) {
+    if (!x_lacks_partitions) {
+        return;
+    }
     for (const auto& [id, topic] : state.topics) {
-        if (x_context.services.links->is_mirror(topic->name)) {
-            x_present_mirrors.insert(id);
-            x_mirrors.insert(id);
-            continue;
-        }
-        if (were_mirrors.contains(id) || (before.contains(id) && !topic->is_complete())) {
-            x_mirrors.insert(id);
-        }
-        for (std::int32_t index = 0; doubts_all && index < std::ssize(topic->partitions); ++index) {
+        for (std::int32_t index = 0; index < std::ssize(topic->partitions); ++index) {
             x_losses.try_emplace({id, index}, Loss::possible);
             x_stored.insert({id, index});
         }
     }
-    return [this](const archive::Position& position) {
-        const auto loss = x_losses.find({position.topic_id, position.index});
-        return loss == x_losses.end() ? !x_mirrors.contains(position.topic_id)
-                                      : archive::needs_proof(loss->second);
-    };
 }
 
-// An automatic unclean election explains a lost tail, but not a log that has nothing of the backup.
 Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog& log) {
     const archive::PartitionId id = log.id;
     if (value_or(x_losses, id, Loss::possible) != Loss::possible) {
@@ -107,13 +120,9 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
     const Znodes::Node node = CO_TRY(
         co_await x_context.znodes.get(controller::paths::partition_state(topic.name, id.index)));
     const auto leadership = controller::decode_partition_state(data_of(node), 0);
-    // An election whose log has been compared with the image since explains no later loss.
-    const bool was_unclean = leadership && leadership->last_unclean_epoch() > image.leader_epoch;
-    const settings::TopicSettings own = settings::with_own(
-        x_context.services.config.values().topics,
-        x_context.services.cluster.config_of(controller::paths::topic_entity(topic.name)));
-    const bool is_explained =
-        was_unclean && (log.has_common_records || !own.unclean_leader_election);
+    const Cause cause = cause_of_loss(x_context.services, topic.name, image,
+                                      leadership ? leadership->last_unclean_epoch() : -1);
+    const bool is_explained = cause.is_order || (cause.explains_tail && log.has_common_records);
     x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(
         {kLogBehindBackup, events::of_partition({topic.name, kafka::PartitionId(id.index)}),
@@ -121,7 +130,7 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
              ? "the log lacks records of the backup, and later cuts will lack them too"
              : "the log lacks records of the backup, which keeps them and takes no new ones",
          fmt::format("{} ends at offset {}", state.name.describe(), archive::restored_end(image)),
-         was_unclean ? "of an unclean election" : "its disk has lost them"});
+         is_explained ? cause.text : "its disk may have lost them"});
     co_return {};
 }
 

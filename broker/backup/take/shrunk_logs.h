@@ -1,5 +1,5 @@
 // Decides about logs that lack records of the backup. The backup follows a log if an unclean
-// election explains the loss. Otherwise the backup keeps the records, and a person decides.
+// election or an order to a link explains the loss. Otherwise it keeps them, and a person decides.
 #pragma once
 
 #include "broker/backup/context/control_context.h"
@@ -14,8 +14,8 @@ class ShrunkLogs {
 
     // Reads which partitions were waiting under the former controller.
     Job<> load();
-    // For the draft that follows this state.
-    archive::CutDraft::Guard guard_after(const archive::Cut& state);
+    // If that list was full or unreadable, all partitions of this state need a proof.
+    void complete_from(const archive::Cut& state);
     // Takes the partitions that the draft of this state has kept or released.
     Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);
     // Call it when the judged state is in the bucket. Until then, the next controller has to wait too.
@@ -26,7 +26,6 @@ class ShrunkLogs {
     std::size_t waiting_count() const;
     // Empty unless a log waits.
     std::string problem() const;
-    const std::set<kafka::Uuid>& mirrors() const { return x_mirrors; }
 
  private:
     Job<> judge_one(const archive::Cut& state, const archive::ShrunkLog& log);
@@ -37,8 +36,6 @@ class ShrunkLogs {
     archive::Losses x_losses;
     std::set<archive::PartitionId> x_stored;  // those that the next controller would wait for
     bool x_lacks_partitions = false;          // the stored list was full or unreadable
-    std::set<kafka::Uuid> x_mirrors;          // also former ones, until a cut has had all of them
-    std::set<kafka::Uuid> x_present_mirrors;
 };
 
 }  // namespace millrace::broker::backup

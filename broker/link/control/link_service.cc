@@ -148,6 +148,11 @@ class BrokerLinks final : public LinkService {
         return role_of(topic) != log::MirrorRole::none;
     }
 
+    bool is_rewinding(const std::string& topic) const override {
+        const auto record = value_or(x_mirrors.records(), topic, {});
+        return record != nullptr && record->phase == mirror::Phase::rewinding;
+    }
+
     void leader_changed(replica::Partition& partition) override {
         x_mirrors.leader_changed(partition);
     }

@@ -15,6 +15,7 @@ from harness.clients.aged_router import CONTROLLER, Fault
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
 from harness.servers.backup_window import SHORT_WINDOW
+from harness.servers.link_sites import Link
 from harness.servers.object_stores import Minio
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory, remote_segments, wait
@@ -456,6 +457,40 @@ def vanished_difference(rig):
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
 
 
+def lost_mirror(rig):
+    store, site, backups = begin(rig)
+    source = rig.new_site(Directory(rig.folder / "unused").properties(), 1).start()
+    source.write(place := source.create("events"), "copied")
+    (link := Link(rig.binaries, "moving", source, site)).create("events")
+    link.await_copy(place)
+    backups.await_cut()
+
+    def lose_disk(when):
+        site.stop()
+        shutil.rmtree(site.brokers[0].data)
+        site.start()
+        backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+        rig.checks.equal(f"{when}, a restore has the lost record", restored(rig, store, place), ["copied"])
+
+    source.stop()
+    lose_disk("while the source is down")
+    source.start()
+    link.await_copy(place)
+    backups.await_cut()
+    rig.checks.equal("the new copy ends the wait", await_round(backups), 0)
+    link.run("promote")
+    site.write(place, "set-aside")
+    backups.await_cut()
+    link.run("attach", "--topics", "events", "--set-aside-tail")
+    link.await_copy(place)
+    backups.await_cut()
+    rig.checks.equal("the backup follows an order to the link", restored(rig, store, place), ["copied"])
+    with bucket_away(store):
+        link.run("promote")
+        site.stop()
+    lose_disk("after a promotion that the backup has not seen")
+
+
 def damaged_list_of_waits(rig):
     store, site, backups = begin(rig)
     site.write(place := site.create("events"), "only-in-the-backup")
@@ -593,7 +628,7 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
          empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
-         emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away]
+         emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

@@ -101,24 +101,20 @@ struct TenRecords {
 
     bool is_compacted = false;
 
-    CutDraft draft(std::int64_t end, bool guards, const Losses& losses = {}) const {
+    CutDraft draft(std::int64_t end, const Losses& losses = {}) const {
         Reports reports;
         reports.emplace(2, std::vector{Position{.topic_id = id,
                                                 .leader_epoch = 5,
                                                 .end_offset = end,
                                                 .is_compacted = is_compacted}});
-        return {before,
-                {{id, "t", 1, 1, {2}, {5}}},
-                reports,
-                [guards](const Position&) { return guards; },
-                losses};
+        return {before, {{id, "t", 1, 1, {2}, {5}}}, reports, losses};
     }
 };
 
 TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarded image as it is") {
     const std::int64_t end = GENERATE(0, 9, 20);
     const bool guards = GENERATE(true, false);
-    CutDraft next = draft(end, guards);
+    CutDraft next = draft(end, guards ? Losses() : Losses{{{id, 0}, Loss::accepted}});
     const std::int64_t common_end = std::min<std::int64_t>(end, GENERATE(0, 5));
     if (guards || end > 10) {
         next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = common_end}});
@@ -132,7 +128,7 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
-    CutDraft next = draft(20, true, {{{id, 0}, GENERATE(Loss::waiting, Loss::possible)}});
+    CutDraft next = draft(20, {{{id, 0}, GENERATE(Loss::waiting, Loss::possible)}});
     REQUIRE(next.orders_for(2, 1).at(0).to == kOnlyCompare);
     const UploadResult result =
         GENERATE(UploadResult{.common_end = 10}, UploadResult{}, UploadResult{.problem = "down"},
@@ -151,25 +147,25 @@ TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has 
 
 TEST_CASE_METHOD(TenRecords, "A partition without records in the backup does not wait") {
     before.topics.clear();
-    REQUIRE(draft(20, true, {{{id, 0}, Loss::waiting}}).released().size() == 1);
+    REQUIRE(draft(20, {{{id, 0}, Loss::waiting}}).released().size() == 1);
 }
 
 TEST_CASE_METHOD(TenRecords, "A compacted log whose loss is accepted is uploaded again") {
     is_compacted = GENERATE(false, true);
-    const CutDraft next = draft(20, false, {{{id, 0}, Loss::given_up}});
+    const CutDraft next = draft(20, {{{id, 0}, Loss::given_up}});
     REQUIRE(next.released().empty() != is_compacted);
     REQUIRE(next.orders_for(2, 1).at(0).from == (is_compacted ? 0 : 10));
 }
 
 TEST_CASE_METHOD(TenRecords,
                  "A lost object does not cut back an image that no log can fill again") {
-    Cut kept = draft(0, true).cut();
+    Cut kept = draft(0).cut();
     forget_objects(kept, {object_of(image.pieces[0])});
     REQUIRE(kept.topics.at(id)->partitions[0]->pieces == image.pieces);
 }
 
 TEST_CASE_METHOD(TenRecords, "A loss in tiered storage is mended from the log despite the guard") {
-    CutDraft next = draft(20, true);
+    CutDraft next = draft(20);
     next.take(2, std::vector{UploadResult{.is_diverged = true, .has_tier = true}});
     REQUIRE(next.shrunk().empty());
     REQUIRE(next.orders_for(2, 1).at(0).from == 0);
