@@ -25,8 +25,10 @@ class Links {
 
     // Whether the topic belongs to a link and has not been promoted.
     virtual bool is_mirror(const std::string& topic) const = 0;
-    // Whether the link is cutting logs of the topic on an order. It raises the floor afterwards.
-    virtual bool is_rewinding(const std::string& topic) const = 0;
+    // Whether the topic's link keeps the records that the source deletes.
+    virtual bool keeps_log_start(const std::string& topic) const = 0;
+    // Whether this broker has seen an order to cut the log that was not done before this leader epoch.
+    virtual bool was_cut_since(const kafka::TopicPartition& at, std::int32_t epoch) const = 0;
     // The lowest leader epoch that the topic may have. After a cut-over, its own epochs begin there.
     virtual std::int32_t epoch_floor(const std::string& topic) const = 0;
     // Where the copy of a partition has ended, or INT64_MAX if no cut-over of it is known.

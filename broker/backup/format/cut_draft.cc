@@ -118,7 +118,12 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
             (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
         const std::int32_t leader = is_known ? known.leaders[i] : -1;
         if (has_claim && claim->second.position.end_offset >= 0) {
-            add_led(std::move(claim->second), *topic.partitions[i], losses);
+            const Image& image = *topic.partitions[i];
+            Led& led = claim->second;
+            led.lacks_head = image.leader_epoch < known.keeps_start_below &&
+                             led.position.leader_epoch != image.leader_epoch &&
+                             led.position.start_offset > image.start_offset;
+            add_led(std::move(led), image, losses);
             continue;
         }
         x_misses.add(fmt::format(
@@ -137,7 +142,8 @@ void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
     const Loss* const loss = find_value(losses, id);
     const bool is_open = loss != nullptr && needs_proof(*loss);
     led.is_guarded = restored_end(image) > image.start_offset && (loss == nullptr || is_open);
-    led.needs_proof = led.is_guarded && (is_open || led.position.end_offset < restored_end(image));
+    led.needs_proof = led.is_guarded &&
+                      (is_open || led.lacks_head || led.position.end_offset < restored_end(image));
     const bool begins_anew =
         loss != nullptr && *loss == Loss::given_up && led.position.is_compacted;
     if (!led.needs_proof && (is_open || begins_anew)) {
@@ -215,6 +221,8 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
+        } else if (led.needs_proof && led.lacks_head) {
+            keep_stored(led, 0);
         } else if (led.needs_proof ? result.is_diverged || result.common_end != image.uploaded_end
                                    : has_other_records(result) && led.is_guarded) {
             keep_stored(led, result.common_end);

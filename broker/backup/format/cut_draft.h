@@ -18,6 +18,8 @@ struct KnownTopic {
     std::vector<std::int32_t> leaders = {};
     std::vector<std::int32_t> leader_epochs = {};
     bool is_left_out = false;  // it is being restored
+    // In lower leader epochs it is a mirror that keeps what its source deletes.
+    std::int32_t keeps_start_below = INT32_MIN;
 };
 
 // By broker: its positions if it has held throughout, or else why it has not.
@@ -82,7 +84,7 @@ class CutDraft {
     const Misses& misses() const { return x_misses; }
     // The partitions that are missed because of the guard.
     const std::vector<ShrunkLog>& shrunk() const { return x_shrunk; }
-    // The guarded partitions whose logs end before their images, whether they were compared or not.
+    // The guarded partitions whose logs are shorter than their images, whether they were compared or not.
     const std::vector<PartitionId>& shorter() const { return x_shorter; }
     // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
     const std::vector<PartitionId>& released() const { return x_released; }
@@ -94,6 +96,7 @@ class CutDraft {
         std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
         bool is_guarded = false;  // the image has records, and no loss of them is accepted
         bool needs_proof = false;
+        bool lacks_head = false;  // it may have been copied again, from a later start
     };
     using Claims = std::map<kafka::Uuid, std::map<std::int32_t, Led>>;
 

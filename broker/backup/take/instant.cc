@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/api/call/links.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/text.h"
@@ -64,6 +65,9 @@ std::vector<archive::KnownTopic> known_topics(const ControlContext& context,
             topic.leader_epochs.begin()[index] = state.leader_epoch;
             topic.replica_count = static_cast<std::int16_t>(
                 std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
+        }
+        if (const api::Links& links = *context.services.links; links.keeps_log_start(name)) {
+            topic.keeps_start_below = links.is_mirror(name) ? INT32_MAX : links.epoch_floor(name);
         }
         const std::string mark =
             value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),

@@ -32,30 +32,23 @@ bool is_missed_in(const archive::Cut& cut, const archive::PartitionId& id) {
            topic->second->partitions.begin()[id.index]->is_missed;
 }
 
-struct Cause {
-    const char* text = "";
-    bool explains_tail = false;
-    bool is_order = false;  // it also explains a log that has nothing of the backup
-};
-
-// Only what has happened since the log was last compared with the image counts. The controller marks
-// each floor of a link as an unclean election. A cut-over removes nothing, but it may hide an order.
-Cause cause_of_loss(const api::Services& services, const std::string& topic,
-                    const archive::Image& image, std::int32_t unclean_epoch) {
-    const std::int32_t floor = services.links->epoch_floor(topic);
-    const bool is_cut_over =
-        kafka::cut_over_of(std::max(floor, unclean_epoch)) > kafka::cut_over_of(image.leader_epoch);
-    const bool is_rewinding = services.links->is_rewinding(topic);
-    if (is_rewinding || floor > image.leader_epoch) {
-        return {"of an order to a link", true, is_rewinding || !is_cut_over};
+// Returns null unless something since the last comparison of the log explains its loss. An automatic
+// unclean election explains only a lost tail.
+const char* explanation_of(const api::Services& services, const kafka::TopicPartition& at,
+                           std::int32_t compared_epoch, std::int32_t unclean_epoch, bool is_tail) {
+    if (services.links->was_cut_since(at, compared_epoch)) {
+        return "of an order to a link";
     }
-    if (unclean_epoch <= image.leader_epoch) {
-        return {};
-    }
+    // The controller also notes an unclean epoch when a link raises the epochs, as at a cut-over.
+    const bool is_of_link = unclean_epoch <= services.links->epoch_floor(at.topic) ||
+                            unclean_epoch % kafka::kCutOverStep == 0;
     const settings::TopicSettings own =
         settings::with_own(services.config.values().topics,
-                           services.cluster.config_of(controller::paths::topic_entity(topic)));
-    return {"of an unclean election", true, !own.unclean_leader_election && !is_cut_over};
+                           services.cluster.config_of(controller::paths::topic_entity(at.topic)));
+    return unclean_epoch > compared_epoch && !is_of_link &&
+                   (is_tail || !own.unclean_leader_election)
+               ? "of an unclean election"
+               : nullptr;
 }
 
 }  // namespace
@@ -67,7 +60,7 @@ Job<> ShrunkLogs::load() {
     x_lacks_partitions = !stored || std::ssize(stored->partitions) >= kStoredPartitionsMax;
     if (!stored) {
         log_error("backup",
-                  "the znode {} cannot be read, so each partition goes on only if its log has "
+                  "the znode {} cannot be read, so every log has to show that it has "
                   "the last record of the backup: {}",
                   kBackupWaiting, stored.error().message);
         co_return {};
@@ -120,17 +113,19 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
     const Znodes::Node node = CO_TRY(
         co_await x_context.znodes.get(controller::paths::partition_state(topic.name, id.index)));
     const auto leadership = controller::decode_partition_state(data_of(node), 0);
-    const Cause cause = cause_of_loss(x_context.services, topic.name, image,
-                                      leadership ? leadership->last_unclean_epoch() : -1);
-    const bool is_explained = cause.is_order || (cause.explains_tail && log.has_common_records);
+    const kafka::TopicPartition at{topic.name, kafka::PartitionId(id.index)};
+    const char* const explanation =
+        explanation_of(x_context.services, at, image.leader_epoch,
+                       leadership ? leadership->last_unclean_epoch() : -1, log.has_common_records);
+    const bool is_explained = explanation != nullptr;
     x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(
-        {kLogBehindBackup, events::of_partition({topic.name, kafka::PartitionId(id.index)}),
+        {kLogBehindBackup, events::of_partition(at),
          is_explained
              ? "the log lacks records of the backup, and later cuts will lack them too"
              : "the log lacks records of the backup, which keeps them and takes no new ones",
          fmt::format("{} ends at offset {}", state.name.describe(), archive::restored_end(image)),
-         is_explained ? cause.text : "its disk may have lost them"});
+         is_explained ? explanation : "its disk may have lost them"});
     co_return {};
 }
 

@@ -14,7 +14,7 @@ class ShrunkLogs {
 
     // Reads which partitions were waiting under the former controller.
     Job<> load();
-    // If that list was full or unreadable, all partitions of this state need a proof.
+    // If that list was full or unreadable, every partition of this state counts as a possible loss.
     void complete_from(const archive::Cut& state);
     // Takes the partitions that the draft of this state has kept or released.
     Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);

@@ -148,9 +148,14 @@ class BrokerLinks final : public LinkService {
         return role_of(topic) != log::MirrorRole::none;
     }
 
-    bool is_rewinding(const std::string& topic) const override {
+    bool keeps_log_start(const std::string& topic) const override {
         const auto record = value_or(x_mirrors.records(), topic, {});
-        return record != nullptr && record->phase == mirror::Phase::rewinding;
+        const auto* link = record == nullptr ? nullptr : find_value(x_store.value(), record->link);
+        return link != nullptr && !follows_log_start(link->settings).value_or(false);
+    }
+
+    bool was_cut_since(const kafka::TopicPartition& at, std::int32_t epoch) const override {
+        return x_mirrors.was_cut_since(at, epoch);
     }
 
     void leader_changed(replica::Partition& partition) override {

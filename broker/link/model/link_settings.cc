@@ -155,6 +155,10 @@ bool LinkSettings::takes_group(std::string_view id) const {
     return groups && groups->matches(id).value_or(false);
 }
 
+Result<bool> follows_log_start(const SettingMap& settings) {
+    return flag_of(settings, names::kFollowLogStart, true);
+}
+
 Result<LinkSettings> read_link_settings(const SettingMap& settings) {
     TRY(check_names(settings));
     if (text_of(settings, names::kTopics).empty()) {
@@ -175,7 +179,7 @@ Result<LinkSettings> read_link_settings(const SettingMap& settings) {
     link.copies_schemas = TRY(flag_of(settings, names::kSchemas, true));
     link.copies_acls = TRY(flag_of(settings, names::kAcls, false));
     link.copies_quotas = TRY(flag_of(settings, names::kQuotas, false));
-    link.follows_log_start = TRY(flag_of(settings, names::kFollowLogStart, true));
+    link.follows_log_start = TRY(follows_log_start(settings));
     link.skips_lost = TRY(flag_of(settings, names::kSkipLost, false));
     if (link.skips_lost && !link.follows_log_start) {
         return bad_setting(names::kSkipLost,

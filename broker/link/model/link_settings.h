@@ -43,6 +43,7 @@ struct LinkSettings {
 // It does not look at the values of the client's settings. Errors: invalid_argument; no message
 // holds a secret.
 Result<LinkSettings> read_link_settings(const SettingMap& settings);
+Result<bool> follows_log_start(const SettingMap& settings);
 bool is_secret(std::string_view name);
 // Whoever may create a link must not read the broker's files or log in as the broker.
 // Errors: invalid_argument.

@@ -135,12 +135,11 @@ std::string describe_tails(const std::vector<Attachment>& topics) {
             }
         }
     }
-    return tails.empty()
-               ? ""
-               : fmt::format(
-                     "{} offsets that the source lacks or has in other batches: {}; a compacted "
-                     "partition may be set aside as a whole and copied again",
-                     count, summary_of(tails));
+    return tails.empty() ? ""
+                         : fmt::format(
+                               "{} offsets that do not match the source's log: {}; a compacted "
+                               "partition may be set aside as a whole and copied again",
+                               count, summary_of(tails));
 }
 
 Result<std::set<std::string>> names_matching(std::set<std::string> names,

@@ -53,7 +53,7 @@ TopicChoice choose_topics(const std::string& link, const LinkSettings& settings,
                           const mirror::SourceMetadata& source, const SourceLinks& source_links,
                           const Destination& here);
 
-// "3 offsets that the source lacks or has in other batches: t-0 (3 from offset 10)";
+// "3 offsets that do not match the source's log: t-0 (3 from offset 10)";
 // empty if no log needs a cut.
 std::string describe_tails(const std::vector<Attachment>& topics);
 

@@ -1,5 +1,10 @@
 #include "broker/link/partition/mirror_set.h"
 
+#include <algorithm>
+#include <ranges>
+
+#include "lib/base/collections.h"
+
 #include <utility>
 
 namespace millrace::broker::mirror {
@@ -11,11 +16,29 @@ MirrorSet::MirrorSet(const runtime::Runtime& runtime, replica::ReplicaSet& repli
 MirrorSet::~MirrorSet() = default;
 
 void MirrorSet::set_record(const std::string& topic, std::shared_ptr<const MirrorRecord> record) {
+    const auto before = value_or(x_records, topic, {});
+    if (record == nullptr || (before != nullptr && record->epoch_floor < before->epoch_floor)) {
+        x_cut_floors.erase(topic);  // the name now stands for another topic
+    }
     if (record == nullptr) {
         x_records.erase(topic);
-    } else {
-        x_records[topic] = std::move(record);
+        return;
     }
+    for (const auto& [index, order] : record->rewinds) {
+        if (order.offset < INT64_MAX - 1 || order.epoch >= 0) {
+            x_cut_floors[topic][index] = INT32_MAX;
+        }
+    }
+    if (auto* const floors = find_value(x_cut_floors, topic);
+        floors != nullptr && (record->phase != Phase::rewinding || record->is_rewound)) {
+        std::ranges::replace(*floors | std::views::values, INT32_MAX, record->epoch_floor);
+    }
+    x_records[topic] = std::move(record);
+}
+
+bool MirrorSet::was_cut_since(const kafka::TopicPartition& at, std::int32_t epoch) const {
+    const auto* const floors = find_value(x_cut_floors, at.topic);
+    return floors != nullptr && epoch < value_or(*floors, at.partition.value(), INT32_MIN);
 }
 
 void MirrorSet::review(const std::string& topic) {

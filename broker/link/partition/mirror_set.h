@@ -24,6 +24,8 @@ class MirrorSet {
     // Null makes it an ordinary topic. The logs get their new role before the next call of review.
     void set_record(const std::string& topic, std::shared_ptr<const MirrorRecord> record);
     void review(const std::string& topic);
+    // Whether a record has ordered a cut of the log that was not done before this leader epoch.
+    bool was_cut_since(const kafka::TopicPartition& at, std::int32_t epoch) const;
     // Without a source nothing is fetched for the link, and the error says why.
     void set_source(const std::string& link, Result<Source> source);
     void remove_link(const std::string& link);
@@ -49,6 +51,9 @@ class MirrorSet {
     replica::ReplicaSet& x_replicas;
     std::function<std::size_t(const std::string&)> x_partition_count;
     MirrorRecords x_records;
+    // By topic and partition, the floor that has followed the last cut, or INT32_MAX until then. The
+    // records forget a cut soon after it is done.
+    std::map<std::string, std::map<std::int32_t, std::int32_t>> x_cut_floors;
     std::map<kafka::TopicPartition, std::unique_ptr<MirrorPartition>> x_led;
     std::map<std::string, Link> x_links;  // their feeds point to the partitions
     bool x_is_stopped = false;

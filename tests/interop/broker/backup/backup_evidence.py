@@ -457,13 +457,66 @@ def vanished_difference(rig):
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
 
 
-def lost_mirror(rig):
+def mirrored(rig, *options):
     store, site, backups = begin(rig)
     source = rig.new_site(Directory(rig.folder / "unused").properties(), 1).start()
     source.write(place := source.create("events"), "copied")
-    (link := Link(rig.binaries, "moving", source, site)).create("events")
+    (link := Link(rig.binaries, "moving", source, site)).create("events", *options)
     link.await_copy(place)
     backups.await_cut()
+    return store, site, backups, link, place
+
+
+def mirror_copied_from_a_later_start(rig):
+    store, site, backups, link, place = mirrored(rig, "--keep-log-start")
+    link.source.write(place, "later")
+    link.await_copy(place)
+    backups.await_cut()
+    link.source.trim(place, 1)
+    site.stop()
+    shutil.rmtree(site.brokers[0].data)
+    with unseen(*site.brokers):
+        link.await_copy(place)
+    rig.checks.equal("the backup waits", await_round(backups), 1)
+    rig.checks.equal("a restore has the record that only the mirror had", restored(rig, store, place), ["copied", "later"])
+
+
+def older_mirror_failed_over(rig):
+    store, site, backups, link, place = mirrored(rig)
+    site.stop()
+    shutil.copytree(data := site.brokers[0].data, copy := rig.folder / "copy")
+    site.start()
+    link.source.write(place, "later")
+    link.await_copy(place)
+    backups.await_cut()
+    link.source.stop()
+    site.stop()
+    shutil.rmtree(data)
+    copy.rename(data)
+    with bucket_away(store):
+        site.start()
+        link.run("failover")
+    rig.checks.equal("a failover explains no loss", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["copied", "later"])
+
+
+def attached_after_a_loss(rig):
+    store, site, backups, link, place = mirrored(rig)
+    link.run("promote")
+    site.write(place, "own")
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.brokers[0].data)
+    with bucket_away(store):
+        site.start()
+        link.run("attach", "--topics", "events")
+        link.await_copy(place)
+    rig.checks.equal("an attachment that cuts nothing explains no loss", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["copied", "own"])
+
+
+def lost_mirror(rig):
+    store, site, backups, link, place = mirrored(rig)
 
     def lose_disk(when):
         site.stop()
@@ -472,9 +525,9 @@ def lost_mirror(rig):
         backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
         rig.checks.equal(f"{when}, a restore has the lost record", restored(rig, store, place), ["copied"])
 
-    source.stop()
+    link.source.stop()
     lose_disk("while the source is down")
-    source.start()
+    link.source.start()
     link.await_copy(place)
     backups.await_cut()
     rig.checks.equal("the new copy ends the wait", await_round(backups), 0)
@@ -628,7 +681,8 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
          empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
-         emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror]
+         emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
+         mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
