@@ -8,6 +8,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/collections.h"
+#include "lib/kafka/cut_over_epochs.h"
 
 namespace millrace::broker::archive {
 namespace {
@@ -118,12 +119,7 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
             (!is_known || claim->second.position.leader_epoch >= known.leader_epochs[i]);
         const std::int32_t leader = is_known ? known.leaders[i] : -1;
         if (has_claim && claim->second.position.end_offset >= 0) {
-            const Image& image = *topic.partitions[i];
-            Led& led = claim->second;
-            led.lacks_head = image.leader_epoch < known.keeps_start_below &&
-                             led.position.leader_epoch != image.leader_epoch &&
-                             led.position.start_offset > image.start_offset;
-            add_led(std::move(led), image, losses);
+            add_led(std::move(claim->second), *topic.partitions[i], known, losses);
             continue;
         }
         x_misses.add(fmt::format(
@@ -137,10 +133,17 @@ void CutDraft::add_topic(const KnownTopic& known, std::map<std::int32_t, Led> cl
     }
 }
 
-void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
+void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, const Losses& losses) {
     const PartitionId id{led.position.topic_id, led.position.index};
     const Loss* const loss = find_value(losses, id);
     const bool is_open = loss != nullptr && needs_proof(*loss);
+    // The link may have been deleted since a cut-over, and then nothing says what it has kept.
+    const std::int32_t epoch = led.position.leader_epoch;
+    const bool keeps_start =
+        image.leader_epoch < known.keeps_start_below ||
+        (is_open && kafka::cut_over_of(epoch) > kafka::cut_over_of(image.leader_epoch));
+    led.lacks_head = keeps_start && epoch != image.leader_epoch &&
+                     led.position.start_offset > image.start_offset;
     led.is_guarded = restored_end(image) > image.start_offset && (loss == nullptr || is_open);
     led.needs_proof = led.is_guarded &&
                       (is_open || led.lacks_head || led.position.end_offset < restored_end(image));
@@ -163,9 +166,12 @@ void CutDraft::add_led(Led led, const Image& image, const Losses& losses) {
 }
 
 void CutDraft::keep_stored(Led& led, std::int64_t common_end) {
+    const std::int64_t start = stored(led).start_offset;
     x_shrunk.push_back(
-        {{led.position.topic_id, led.position.index},
-         common_end > std::max(stored(led).start_offset, led.position.start_offset)});
+        {.id = {led.position.topic_id, led.position.index},
+         .start_offset = start,
+         .has_common_records = common_end > std::max(start, led.position.start_offset),
+         .is_compacted = led.position.is_compacted});
     miss(led, "its log lacks records that the backup has");
     led.image.emplace(stored(led)).is_missed = true;
 }

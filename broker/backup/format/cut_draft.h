@@ -18,7 +18,7 @@ struct KnownTopic {
     std::vector<std::int32_t> leaders = {};
     std::vector<std::int32_t> leader_epochs = {};
     bool is_left_out = false;  // it is being restored
-    // In lower leader epochs it is a mirror that keeps what its source deletes.
+    // Below this leader epoch, the topic was a mirror with --keep-log-start.
     std::int32_t keeps_start_below = INT32_MIN;
 };
 
@@ -50,7 +50,9 @@ inline bool needs_proof(Loss loss) {
 
 struct ShrunkLog {
     PartitionId id;
+    std::int64_t start_offset = 0;  // of the image
     bool has_common_records = false;
+    bool is_compacted = false;
 };
 
 class CutDraft {
@@ -84,7 +86,7 @@ class CutDraft {
     const Misses& misses() const { return x_misses; }
     // The partitions that are missed because of the guard.
     const std::vector<ShrunkLog>& shrunk() const { return x_shrunk; }
-    // The guarded partitions whose logs are shorter than their images, whether they were compared or not.
+    // The guarded partitions whose logs lack the start or the end of their images, compared or not.
     const std::vector<PartitionId>& shorter() const { return x_shorter; }
     // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
     const std::vector<PartitionId>& released() const { return x_released; }
@@ -103,7 +105,7 @@ class CutDraft {
     static Claims highest_claims(const Reports& reports);
     void add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
                    const Reports& reports, const Losses& losses);
-    void add_led(Led led, const Image& image, const Losses& losses);
+    void add_led(Led led, const Image& image, const KnownTopic& known, const Losses& losses);
     void queue_uploads();
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);

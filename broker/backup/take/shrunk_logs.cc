@@ -35,8 +35,12 @@ bool is_missed_in(const archive::Cut& cut, const archive::PartitionId& id) {
 // Returns null unless something since the last comparison of the log explains its loss. An automatic
 // unclean election explains only a lost tail.
 const char* explanation_of(const api::Services& services, const kafka::TopicPartition& at,
-                           std::int32_t compared_epoch, std::int32_t unclean_epoch, bool is_tail) {
-    if (services.links->was_cut_since(at, compared_epoch)) {
+                           std::int32_t compared_epoch, std::int32_t unclean_epoch,
+                           const archive::ShrunkLog& log) {
+    const bool is_tail = log.has_common_records;
+    // A link may set a compacted log aside as a whole.
+    if (const auto offset = services.links->truncation_since(at, compared_epoch);
+        offset && (is_tail || log.is_compacted || *offset <= log.start_offset)) {
         return "of an order to a link";
     }
     // The controller also notes an unclean epoch when a link raises the epochs, as at a cut-over.
@@ -116,7 +120,7 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
     const kafka::TopicPartition at{topic.name, kafka::PartitionId(id.index)};
     const char* const explanation =
         explanation_of(x_context.services, at, image.leader_epoch,
-                       leadership ? leadership->last_unclean_epoch() : -1, log.has_common_records);
+                       leadership ? leadership->last_unclean_epoch() : -1, log);
     const bool is_explained = explanation != nullptr;
     x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(

@@ -154,8 +154,9 @@ class BrokerLinks final : public LinkService {
         return link != nullptr && !follows_log_start(link->settings).value_or(false);
     }
 
-    bool was_cut_since(const kafka::TopicPartition& at, std::int32_t epoch) const override {
-        return x_mirrors.was_cut_since(at, epoch);
+    std::optional<std::int64_t> truncation_since(const kafka::TopicPartition& at,
+                                                 std::int32_t epoch) const override {
+        return x_mirrors.truncation_since(at, epoch);
     }
 
     void leader_changed(replica::Partition& partition) override {

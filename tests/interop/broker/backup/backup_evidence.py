@@ -12,6 +12,7 @@ import subprocess
 import sys
 
 from harness.clients.aged_router import CONTROLLER, Fault
+from harness.scenarios.aged_ledger import split
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, SECRET, Backups, backed_up, now_millis, restore_target
 from harness.servers.backup_window import SHORT_WINDOW
@@ -296,6 +297,13 @@ def lose_compacted_log(rig, count=1):
     return store, site, backups, place
 
 
+def move(site, place, broker):
+    topic, index = split(place)
+    site.router.call(CONTROLLER, "AlterPartitionReassignments", 0,
+                     topics=[dict(name=topic, partitions=[dict(partition_index=index, replicas=[broker.id])])])
+    wait(lambda: site.leader(place) is broker, "the partition has moved")
+
+
 def remove_first_batch(site, place):
     wait(lambda: site.send(place, [("a", "filler")]) and site.records(place)[0][0] > 0, "the first batch is removed")
 
@@ -314,10 +322,7 @@ def refilled_compacted_and_copied(rig):
     store, site, backups, place = lose_compacted_log(rig, 2)
     with unseen(*site.brokers):
         remove_first_batch(site, place)
-        other = site.brokers[1 - site.leader(place).id]
-        site.router.call(CONTROLLER, "AlterPartitionReassignments", 0,
-                         topics=[dict(name="state", partitions=[dict(partition_index=0, replicas=[other.id])])])
-        wait(lambda: site.leader(place) is other, "the partition has moved")
+        move(site, place, site.brokers[1 - site.leader(place).id])
     backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
 
@@ -457,11 +462,17 @@ def vanished_difference(rig):
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
 
 
-def mirrored(rig, *options):
-    store, site, backups = begin(rig)
+def mirrored(rig, *options, partitions=1, count=1):
+    """The last broker has the only replica, and the first one is the controller."""
+    store, site, backups = begin(rig, count, ["min.insync.replicas=1"])
     source = rig.new_site(Directory(rig.folder / "unused").properties(), 1).start()
-    source.write(place := source.create("events"), "copied")
+    source.write(place := source.create("events", partitions), "copied")
     (link := Link(rig.binaries, "moving", source, site)).create("events", *options)
+    if count > 1:
+        link.await_copy(place)
+        move(site, place, site.brokers[-1])
+        site.brokers[-1].stop()
+        site.start()
     link.await_copy(place)
     backups.await_cut()
     return store, site, backups, link, place
@@ -478,6 +489,9 @@ def mirror_copied_from_a_later_start(rig):
     with unseen(*site.brokers):
         link.await_copy(place)
     rig.checks.equal("the backup waits", await_round(backups), 1)
+    link.run("promote")
+    link.run("delete")
+    rig.checks.equal("also without the link", await_round(backups), 1)
     rig.checks.equal("a restore has the record that only the mirror had", restored(rig, store, place), ["copied", "later"])
 
 
@@ -498,6 +512,42 @@ def older_mirror_failed_over(rig):
         link.run("failover")
     rig.checks.equal("a failover explains no loss", await_round(backups), 1)
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["copied", "later"])
+
+
+def order_for_another_partition(rig):
+    store, site, backups, link, place = mirrored(rig, partitions=2)
+    link.source.write(other := "events-1", "first")
+    link.await_copy(other)
+    link.run("pause")
+    link.source.trim(other, link.source.write(other, "skipped") + 1)
+    link.run("resume")
+    link.wait(lambda: link.partition(other)["is_stopped"], "the other partition stops")
+    backups.await_cut()
+    link.source.stop()
+    site.stop()
+    shutil.rmtree(site.brokers[0].data / place)
+    with bucket_away(store):
+        site.start()
+        link.run("resume", "--topics", "events", "--skip-lost")
+        link.wait(lambda: site.offset(other) == 2, "the order is done")
+    rig.checks.equal("the order explains no loss in this partition", await_round(backups), 1)
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place, allows_partial=True), ["copied"])
+
+
+def lost_after_a_cut_of_the_tail(rig):
+    """The controller sees the order, and the backup sees only the empty disk."""
+    store, site, backups, link, place = mirrored(rig, count=2)
+    link.run("promote")
+    site.write(place, "set-aside")
+    backups.await_cut()
+    with bucket_away(store):
+        link.run("attach", "--topics", "events", "--set-aside-tail")
+        link.await_copy(place)
+        link.source.stop()
+        site.brokers[1].stop()
+        shutil.rmtree(site.brokers[1].data)
+        site.start().offset(place)
+    rig.checks.equal("the order explains only the loss of the tail", await_round(backups), 1)
 
 
 def attached_after_a_loss(rig):
@@ -682,7 +732,8 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
-         mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss]
+         mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,
+         lost_after_a_cut_of_the_tail]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
