@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 include(cmake/find_clang.cmake)
-project(millrace VERSION 0.9.1 LANGUAGES C CXX)
+project(millrace VERSION 0.9.2 LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(toolchain)

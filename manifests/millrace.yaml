@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 ---
 # The operator stores its key here at its first start. Ensembles authenticate it by that key, so the Secret outlives the release.
 apiVersion: v1
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
   annotations:
     helm.sh/resource-policy: keep
 ---
@@ -5931,7 +5931,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 rules:
 - apiGroups: [millrace.dev]
   resources: [coordinatorensembles, kafkaclusters, brokerpools, kafkatopics, kafkausers, kafkaschemas, clusterlinks]
@@ -6004,7 +6004,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 rules:
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
@@ -6030,7 +6030,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 rules:
 - apiGroups: [""]
   resources: [nodes]
@@ -6049,7 +6049,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -6066,7 +6066,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [millrace.dev]
@@ -6082,7 +6082,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -6101,7 +6101,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -6120,7 +6120,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -6141,7 +6141,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -6168,7 +6168,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6189,7 +6189,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 spec:
   selector:
     app.kubernetes.io/name: millrace-operator
@@ -6209,7 +6209,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: millrace-operator
     app.kubernetes.io/part-of: millrace
-    app.kubernetes.io/version: 0.9.1
+    app.kubernetes.io/version: 0.9.2
 spec:
   replicas: 1
   selector:
@@ -6223,7 +6223,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: millrace-operator
         app.kubernetes.io/part-of: millrace
-        app.kubernetes.io/version: 0.9.1
+        app.kubernetes.io/version: 0.9.2
     spec:
       serviceAccountName: millrace
       securityContext:
@@ -6235,7 +6235,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: operator
-        image: ghcr.io/millrace/millrace:0.9.1
+        image: ghcr.io/millrace/millrace:0.9.2
         imagePullPolicy: IfNotPresent
         command: [millrace-operator]
         resources:
@@ -6255,7 +6255,7 @@ spec:
         - --lease=millrace-operator
         env:
         - name: MILLRACE_IMAGE
-          value: ghcr.io/millrace/millrace:0.9.1
+          value: ghcr.io/millrace/millrace:0.9.2
         - name: POD_NAME
           valueFrom:
             fieldRef:

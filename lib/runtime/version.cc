@@ -8,7 +8,7 @@ namespace millrace::runtime {
 namespace {
 
 // The format that these programs write (docs/formats.md).
-constexpr int kStoredFormat = 15;
+constexpr int kStoredFormat = 16;
 
 }  // namespace
 

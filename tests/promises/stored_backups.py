@@ -13,6 +13,7 @@ import tarfile
 from harness.clients.aged_clients import ITERATIONS, SCRAM_SHA_512, salted
 from harness.clients.aged_router import CONTROLLER
 from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.servers.link_sites import Link
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import TIERED, Directory
 
@@ -57,12 +58,22 @@ def record(rig, target):
     for place in site.create("deleted", settings=KEPT), site.create("lost", settings=KEPT), plain:
         site.write(place, "after the restore")
     site.delete("deleted")
+    source = rig.new_site(Directory(rig.folder / "unused").properties()).start()
+    source.write(source.create("mirrored", settings=KEPT), "theirs")
+    site.write(site.create("mirrored", settings=KEPT), "set", "aside")
     backups.await_cut()
     lose_log(site, backups, "lost-0")
     expected = {"cluster": site.cluster_id(), "content": read_all(site), "waiting": 1}
+    away = store.folder.rename(rig.folder / "away")
+    store.folder.write_text("The backup does not see what the link does.")
+    (link := Link(rig.binaries, "paused", source, site)).create("mirrored", "--reverse", "--set-aside-tail")
+    link.await_copy("mirrored-0")
+    link.run("pause")
     (rig.folder / "expected.json").write_text(json.dumps(expected, indent=1))
     site.stop()
     site.coordinator.stop()
+    store.folder.unlink()
+    away.rename(store.folder)
 
     def without_owner(member):
         member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""

@@ -156,7 +156,11 @@ class BrokerLinks final : public LinkService {
 
     std::optional<std::int64_t> truncation_since(const kafka::TopicPartition& at,
                                                  std::int32_t epoch) const override {
-        return x_mirrors.truncation_since(at, epoch);
+        const auto record = value_or(x_mirrors.records(), at.topic, {});
+        const auto* last =
+            record == nullptr ? nullptr : find_value(record->truncations, at.partition.value());
+        return last != nullptr && epoch < last->next_epoch ? std::optional(last->offset)
+                                                           : std::nullopt;
     }
 
     void leader_changed(replica::Partition& partition) override {

@@ -127,6 +127,9 @@ bool repeat_cut(MirrorRecord& record, std::int32_t index, const mirror::Stop& st
 
 void begin_rewinds(MirrorRecord& record) {
     record.phase = Phase::rewinding;
+    for (const auto& [index, order] : record.rewinds) {
+        record.truncations[index] = {order.restarts ? 0 : order.offset};
+    }
     std::erase_if(record.past_cuts,
                   [&](const auto& cut) { return record.rewinds.contains(cut.first); });
 }
@@ -178,6 +181,9 @@ NextRecord call_off_rewinds(MirrorRecord record, const TopicFacts& facts) {
     for (const PartitionFacts& partition : facts.partitions) {
         if (partition.report != nullptr && !partition.report->problem.empty()) {
             const auto order = record.rewinds.extract(partition.index);
+            if (order) {
+                record.truncations.erase(partition.index);
+            }
             if (order && record.resumes == 0 && order.mapped().offset < INT64_MAX - 1) {
                 record.stops[partition.index] = {StopCause::records_differ, order.mapped().offset};
             }
@@ -236,6 +242,9 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
             }
         }
         next.epoch_floor = std::max(record.epoch_floor, facts.highest_epoch) + 1;
+        for (auto& [index, truncation] : next.truncations) {
+            truncation.next_epoch = std::min(truncation.next_epoch, next.epoch_floor);
+        }
     } else if (record.phase == Phase::stopping && cut_over_goes_on(record, facts)) {
         note_cut_overs(next, facts);
         next.phase = Phase::sealing;
@@ -385,6 +394,9 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
         fresh.rewinds[partition.index] =
             cuts ? mirror::Rewind{found.common_end, is_at_cut ? cut->epoch : -1}
                  : mirror::Rewind{INT64_MAX - 1};
+        if (cuts && found.common_end < found.own_end) {
+            fresh.truncations[partition.index] = {found.common_end};
+        }
     }
     fresh.behind_since = std::max<std::int64_t>(complete_at, 0);
     return fresh;

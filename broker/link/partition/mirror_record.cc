@@ -81,6 +81,9 @@ Status read_partitions(const json& stored, MirrorRecord& record) {
     }
     record.rewinds = TRY(rewinds_of(stored, "rewinds"));
     record.past_cuts = TRY(rewinds_of(stored, "past_cuts"));
+    for (const auto& [index, row] : TRY(rows_of(stored, "truncations", 2))) {
+        record.truncations[index] = {row[0], to_epoch(row[1])};
+    }
     record.unconfirmed_cuts = key_set(TRY(rows_of(stored, "unconfirmed_cuts", 0)));
     record.released = key_set(TRY(rows_of(stored, "released", 0)));
     for (const json& epoch : value_at(stored, {"group_epochs"})) {
@@ -136,6 +139,9 @@ std::string encode(const MirrorRecord& record) {
     }
     add_rewinds(stored, "rewinds", record.rewinds);
     add_rewinds(stored, "past_cuts", record.past_cuts);
+    for (const auto& [index, truncation] : record.truncations) {
+        stored["truncations"].push_back(Row{index, truncation.offset, truncation.next_epoch});
+    }
     for (const std::int32_t index : record.unconfirmed_cuts) {
         stored["unconfirmed_cuts"].push_back(Row{index});
     }

@@ -60,6 +60,16 @@ struct Rewind {
     bool operator==(const Rewind&) const = default;
 };
 
+// An order to drop the records from an offset on. The backup follows a shorter log only after one.
+struct Truncation {
+    static constexpr std::int32_t kPending = INT32_MAX;
+
+    std::int64_t offset = 0;
+    std::int32_t next_epoch = kPending;  // the first leader epoch after it was done
+
+    bool operator==(const Truncation&) const = default;
+};
+
 struct OpenTransaction {
     std::int64_t producer_id = -1;
     std::int64_t first_offset = -1;
@@ -103,6 +113,7 @@ struct MirrorRecord {
     // The cuts that were made. A replica that has missed one may still be elected, and bring the tail
     // back. A tail that was set aside is listed until its cut is confirmed.
     std::map<std::int32_t, Rewind> past_cuts = {};
+    std::map<std::int32_t, Truncation> truncations = {};  // the last one of each partition
     // Every partition has heard from the source. It is noted only if one of them is still at 0.
     bool has_begun = false;
     bool is_failover = false;

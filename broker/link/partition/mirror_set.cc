@@ -1,7 +1,5 @@
 #include "broker/link/partition/mirror_set.h"
 
-#include "lib/base/collections.h"
-
 #include <utility>
 
 namespace millrace::broker::mirror {
@@ -13,38 +11,11 @@ MirrorSet::MirrorSet(const runtime::Runtime& runtime, replica::ReplicaSet& repli
 MirrorSet::~MirrorSet() = default;
 
 void MirrorSet::set_record(const std::string& topic, std::shared_ptr<const MirrorRecord> record) {
-    const auto before = value_or(x_records, topic, {});
-    if (record == nullptr || (before != nullptr && record->epoch_floor < before->epoch_floor)) {
-        x_truncations.erase(topic);  // the name may now stand for another topic
-    }
     if (record == nullptr) {
         x_records.erase(topic);
     } else {
-        note_truncations(topic, *record);
         x_records[topic] = std::move(record);
     }
-}
-
-void MirrorSet::note_truncations(const std::string& topic, const MirrorRecord& record) {
-    auto& known = x_truncations[topic];
-    for (const auto& [index, order] : record.rewinds) {
-        if (order.offset < INT64_MAX - 1 || order.epoch >= 0) {
-            known[index] = {order.restarts ? 0 : order.offset};
-        }
-    }
-    if (record.phase != Phase::rewinding || record.is_rewound) {
-        for (auto& [index, truncation] : known) {
-            truncation.floor = truncation.floor.value_or(record.epoch_floor);
-        }
-    }
-}
-
-std::optional<std::int64_t> MirrorSet::truncation_since(const kafka::TopicPartition& at,
-                                                        std::int32_t epoch) const {
-    const auto* const known = find_value(x_truncations, at.topic);
-    const auto* const last = known == nullptr ? nullptr : find_value(*known, at.partition.value());
-    return last != nullptr && epoch < last->floor.value_or(INT32_MAX) ? std::optional(last->offset)
-                                                                      : std::nullopt;
 }
 
 void MirrorSet::review(const std::string& topic) {

@@ -3,7 +3,6 @@
 
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "broker/link/partition/link_feed.h"
@@ -25,9 +24,6 @@ class MirrorSet {
     // Null makes it an ordinary topic. The logs get their new role before the next call of review.
     void set_record(const std::string& topic, std::shared_ptr<const MirrorRecord> record);
     void review(const std::string& topic);
-    // See api::Links.
-    std::optional<std::int64_t> truncation_since(const kafka::TopicPartition& at,
-                                                 std::int32_t epoch) const;
     // Without a source nothing is fetched for the link, and the error says why.
     void set_source(const std::string& link, Result<Source> source);
     void remove_link(const std::string& link);
@@ -44,12 +40,6 @@ class MirrorSet {
         std::unique_ptr<LinkFeed> feed = nullptr;  // null while it has nothing to fetch
     };
 
-    struct Truncation {
-        std::int64_t offset = 0;
-        std::optional<std::int32_t> floor = std::nullopt;  // to which the epochs rose afterwards
-    };
-
-    void note_truncations(const std::string& topic, const MirrorRecord& record);
     void review(const kafka::TopicPartition& id);
     void feed(MirrorPartition& partition);
     void unfeed(const MirrorPartition& partition);
@@ -59,8 +49,6 @@ class MirrorSet {
     replica::ReplicaSet& x_replicas;
     std::function<std::size_t(const std::string&)> x_partition_count;
     MirrorRecords x_records;
-    // By topic and partition. The mirror record does not keep every finished truncation.
-    std::map<std::string, std::map<std::int32_t, Truncation>> x_truncations;
     std::map<kafka::TopicPartition, std::unique_ptr<MirrorPartition>> x_led;
     std::map<std::string, Link> x_links;  // their feeds point to the partitions
     bool x_is_stopped = false;

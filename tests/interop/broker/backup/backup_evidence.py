@@ -550,7 +550,7 @@ def lost_after_a_cut_of_the_tail(rig):
     rig.checks.equal("the order explains only the loss of the tail", await_round(backups), 1)
 
 
-def attached_after_a_loss(rig):
+def attached_after_a_loss(rig, *options):
     store, site, backups, link, place = mirrored(rig)
     link.run("promote")
     site.write(place, "own")
@@ -559,10 +559,14 @@ def attached_after_a_loss(rig):
     shutil.rmtree(site.brokers[0].data)
     with bucket_away(store):
         site.start()
-        link.run("attach", "--topics", "events")
+        link.run("attach", "--topics", "events", *options)
         link.await_copy(place)
     rig.checks.equal("an attachment that cuts nothing explains no loss", await_round(backups), 1)
     rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["copied", "own"])
+
+
+def no_tail_left_to_set_aside(rig):
+    attached_after_a_loss(rig, "--set-aside-tail")
 
 
 def lost_mirror(rig):
@@ -733,7 +737,7 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,
-         lost_after_a_cut_of_the_tail]
+         lost_after_a_cut_of_the_tail, no_tail_left_to_set_aside]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
