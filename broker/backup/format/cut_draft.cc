@@ -37,6 +37,18 @@ void mark_as_missed(Shared<Image>& image) {
 
 }  // namespace
 
+// A truncation removes whole batches, so it may reach down to the start of a piece. A compacted log may
+// be set aside as a whole.
+bool is_truncated_at(const ShrunkLog& log, const Image& image, std::int64_t offset) {
+    if (offset >= restored_end(image) && offset < INT64_MAX - 1) {
+        return false;
+    }
+    const auto piece = std::ranges::upper_bound(image.pieces, offset, {}, &Piece::end_offset);
+    const bool is_in_piece = piece != image.pieces.end() && piece->base_offset <= offset;
+    return log.is_compacted || offset <= log.start_offset ||
+           (log.has_common_records() && (!is_in_piece || log.common_end >= piece->base_offset));
+}
+
 void Misses::add(std::string cause) {
     if (count++ < kKept) {
         causes.push_back(std::move(cause));
@@ -166,12 +178,11 @@ void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, con
 }
 
 void CutDraft::keep_stored(Led& led, std::int64_t common_end) {
-    const std::int64_t start = stored(led).start_offset;
-    x_shrunk.push_back(
-        {.id = {led.position.topic_id, led.position.index},
-         .start_offset = start,
-         .has_common_records = common_end > std::max(start, led.position.start_offset),
-         .is_compacted = led.position.is_compacted});
+    x_shrunk.push_back({.id = {led.position.topic_id, led.position.index},
+                        .start_offset = std::max(stored(led).start_offset,
+                                                 led.lacks_head ? 0 : led.position.start_offset),
+                        .common_end = common_end,
+                        .is_compacted = led.position.is_compacted});
     miss(led, "its log lacks records that the backup has");
     led.image.emplace(stored(led)).is_missed = true;
 }

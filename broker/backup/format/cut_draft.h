@@ -50,10 +50,16 @@ inline bool needs_proof(Loss loss) {
 
 struct ShrunkLog {
     PartitionId id;
-    std::int64_t start_offset = 0;  // of the image
-    bool has_common_records = false;
+    std::int64_t start_offset = 0;  // retention explains what it lacks below this
+    std::int64_t common_end = 0;
     bool is_compacted = false;
+
+    bool has_common_records() const { return common_end > start_offset; }
 };
+
+// Whether an order to truncate the log at this offset explains what it lacks of the image. An order
+// that names only an epoch has an offset of INT64_MAX - 1.
+bool is_truncated_at(const ShrunkLog& log, const Image& image, std::int64_t offset);
 
 class CutDraft {
  public:

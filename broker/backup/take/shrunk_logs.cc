@@ -35,12 +35,10 @@ bool is_missed_in(const archive::Cut& cut, const archive::PartitionId& id) {
 // Returns null unless something since the last comparison of the log explains its loss. An automatic
 // unclean election explains only a lost tail.
 const char* explanation_of(const api::Services& services, const kafka::TopicPartition& at,
-                           std::int32_t compared_epoch, std::int32_t unclean_epoch,
+                           const archive::Image& image, std::int32_t unclean_epoch,
                            const archive::ShrunkLog& log) {
-    const bool is_tail = log.has_common_records;
-    // A link may set a compacted log aside as a whole.
-    if (const auto offset = services.links->truncation_since(at, compared_epoch);
-        offset && (is_tail || log.is_compacted || *offset <= log.start_offset)) {
+    if (const auto offset = services.links->truncation_since(at, image.leader_epoch);
+        offset && archive::is_truncated_at(log, image, *offset)) {
         return "of an order to a link";
     }
     // The controller also notes an unclean epoch when a link raises the epochs, as at a cut-over.
@@ -49,8 +47,8 @@ const char* explanation_of(const api::Services& services, const kafka::TopicPart
     const settings::TopicSettings own =
         settings::with_own(services.config.values().topics,
                            services.cluster.config_of(controller::paths::topic_entity(at.topic)));
-    return unclean_epoch > compared_epoch && !is_of_link &&
-                   (is_tail || !own.unclean_leader_election)
+    return unclean_epoch > image.leader_epoch && !is_of_link &&
+                   (log.has_common_records() || !own.unclean_leader_election)
                ? "of an unclean election"
                : nullptr;
 }
@@ -118,9 +116,8 @@ Job<> ShrunkLogs::judge_one(const archive::Cut& state, const archive::ShrunkLog&
         co_await x_context.znodes.get(controller::paths::partition_state(topic.name, id.index)));
     const auto leadership = controller::decode_partition_state(data_of(node), 0);
     const kafka::TopicPartition at{topic.name, kafka::PartitionId(id.index)};
-    const char* const explanation =
-        explanation_of(x_context.services, at, image.leader_epoch,
-                       leadership ? leadership->last_unclean_epoch() : -1, log);
+    const char* const explanation = explanation_of(
+        x_context.services, at, image, leadership ? leadership->last_unclean_epoch() : -1, log);
     const bool is_explained = explanation != nullptr;
     x_losses[id] = is_explained ? Loss::accepted : Loss::waiting;
     x_context.services.events.emit(

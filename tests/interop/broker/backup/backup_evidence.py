@@ -588,8 +588,12 @@ def lost_mirror(rig):
     link.run("promote")
     site.write(place, "set-aside")
     backups.await_cut()
-    link.run("attach", "--topics", "events", "--set-aside-tail")
-    link.await_copy(place)
+    with bucket_away(store):
+        for options in ["--set-aside-tail"], []:
+            link.run("attach", "--topics", "events", *options)
+            link.await_copy(place)
+        site.restart()
+    rig.checks.equal("the order outlasts another one, and a restart", await_round(backups), 0)
     backups.await_cut()
     rig.checks.equal("the backup follows an order to the link", restored(rig, store, place), ["copied"])
     with bucket_away(store):

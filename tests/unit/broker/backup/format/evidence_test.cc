@@ -120,11 +120,23 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
         next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = common_end}});
     }
     REQUIRE(next.shrunk().size() == (guards ? 1U : 0U));
-    REQUIRE((!guards || next.shrunk()[0].has_common_records == (common_end > 0)));
+    REQUIRE((!guards || next.shrunk()[0].has_common_records() == (common_end > 0)));
     REQUIRE(next.busy_brokers().empty() == guards);
     image.is_missed = true;
     REQUIRE((*next.cut().topics.at(id)->partitions[0] == image) == guards);
     REQUIRE(has_news(before, next.cut(), {}) == !guards);
+}
+
+TEST_CASE_METHOD(TenRecords, "An order to truncate explains only the offsets that it names") {
+    image.pieces = {{.end_offset = 4}, {.base_offset = 4, .end_offset = 10}};
+    REQUIRE(is_truncated_at({.common_end = 4}, image, 6));
+    REQUIRE(!is_truncated_at({.common_end = 3}, image, 6));
+    REQUIRE(!is_truncated_at({}, image, 2));
+    REQUIRE(is_truncated_at({.start_offset = 7}, image, 6));
+    REQUIRE(is_truncated_at({.is_compacted = true}, image, 6));
+    REQUIRE(!is_truncated_at({.is_compacted = true}, image, 10));
+    REQUIRE(is_truncated_at({.common_end = 3}, image, INT64_MAX - 1));
+    REQUIRE(!is_truncated_at({}, image, INT64_MAX - 1));
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
