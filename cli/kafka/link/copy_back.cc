@@ -28,8 +28,8 @@ constexpr Duration kReportPause = 2s;
 // For this long after an acknowledgement, the source is taken to know the producer.
 constexpr Duration kProducerKnownTime = 1s;
 constexpr std::size_t kPartitionsAtOnce = 256;
-constexpr std::size_t kStepsAtOnce = 64;             // of one partition
-constexpr std::size_t kFetchedBytesMax = 48 << 20;   // by all partitions together
+constexpr std::size_t kStepsAtOnce = 64;            // of one partition
+constexpr std::size_t kFetchedBytesMax = 24 << 20;  // by all partitions; more would leave the cache
 constexpr std::size_t kLargeBatchBytes = 112 << 10;  // larger ones outgrow the processor's cache
 
 const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std::string& name) {
