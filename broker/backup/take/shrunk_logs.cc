@@ -142,7 +142,13 @@ std::set<archive::PartitionId> ShrunkLogs::unsettled() const {
 
 Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& draft) {
     for (const archive::PartitionId& id : draft.shorter()) {
-        x_losses.try_emplace(id, Loss::possible);
+        // The next controller would wait for it, so one that a link has truncated is not stored.
+        const archive::Topic& topic = *state->topics.at(id.topic_id);
+        if (!x_context.services.links->truncation_since(
+                {topic.name, kafka::PartitionId(id.index)},
+                topic.partitions.begin()[id.index]->leader_epoch)) {
+            x_losses.try_emplace(id, Loss::possible);
+        }
     }
     for (const archive::PartitionId& id : draft.released()) {
         if (const auto loss = x_losses.find(id);

@@ -589,9 +589,11 @@ def lost_mirror(rig):
     site.write(place, "set-aside")
     backups.await_cut()
     with bucket_away(store):
-        for options in ["--set-aside-tail"], []:
-            link.run("attach", "--topics", "events", *options)
-            link.await_copy(place)
+        link.run("attach", "--topics", "events", "--set-aside-tail")
+        link.await_copy(place)
+        link.run("promote")
+        link.run("attach", "--topics", "events")
+        link.await_copy(place)
         site.restart()
     rig.checks.equal("the order outlasts another one, and a restart", await_round(backups), 0)
     backups.await_cut()
