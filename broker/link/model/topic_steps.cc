@@ -369,7 +369,7 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
                       bool sets_aside) {
     fresh.phase = Phase::rewinding;
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
-    if (topic.before != nullptr) {
+    if (topic.before != nullptr && topic.before->source_topic_id == topic.source_id) {
         fresh.truncations = topic.before->truncations;
     }
     if (topic.before != nullptr && !topic.is_reversal &&

@@ -277,6 +277,15 @@ TEST_CASE("An attachment cuts no log unless it may set a tail aside") {
             mirror::Rewind{INT64_MAX - 1});
 }
 
+TEST_CASE("An order to truncate is forgotten when the topic gets another source") {
+    const Reported topic;
+    Attachment found{
+        .before = std::make_shared<const MirrorRecord>(MirrorRecord{.truncations = {{0, {5, 7}}}})};
+    REQUIRE(attached({}, topic.facts(), found, false).truncations == found.before->truncations);
+    found.source_id = {{std::byte{1}}};
+    REQUIRE(attached({}, topic.facts(), found, false).truncations.empty());
+}
+
 TEST_CASE("The record of a compacted topic knows its age to a quarter of delete.retention.ms") {
     Reported topic;
     TopicFacts facts = topic.facts();
