@@ -125,6 +125,17 @@ bool repeat_cut(MirrorRecord& record, std::int32_t index, const mirror::Stop& st
     return repeats;
 }
 
+void inherit_history(MirrorRecord& fresh, const Attachment& topic) {
+    if (topic.before == nullptr || topic.before->source_topic_id != topic.source_id) {
+        return;
+    }
+    fresh.truncations = topic.before->truncations;
+    if (!topic.is_reversal) {
+        fresh.stops = topic.before->stops;
+        std::erase_if(fresh.stops, [](const auto& one) { return !one.second.lacks_tombstones(); });
+    }
+}
+
 void begin_rewinds(MirrorRecord& record) {
     record.phase = Phase::rewinding;
     for (const auto& [index, order] : record.rewinds) {
@@ -369,14 +380,7 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
                       bool sets_aside) {
     fresh.phase = Phase::rewinding;
     fresh.epoch_floor = std::max(fresh.epoch_floor, facts.highest_epoch + 1);
-    if (topic.before != nullptr && topic.before->source_topic_id == topic.source_id) {
-        fresh.truncations = topic.before->truncations;
-    }
-    if (topic.before != nullptr && !topic.is_reversal &&
-        topic.before->source_topic_id == topic.source_id) {
-        fresh.stops = topic.before->stops;
-        std::erase_if(fresh.stops, [](const auto& one) { return !one.second.lacks_tombstones(); });
-    }
+    inherit_history(fresh, topic);
     const bool is_mirror = topic.before != nullptr && topic.before->fetches();
     // The time of the last append here may be that of a tail, which says nothing about the source.
     std::int64_t complete_at = topic.complete_at >= 0 ? topic.complete_at : facts.now_millis;
