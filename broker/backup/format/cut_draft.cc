@@ -37,18 +37,6 @@ void mark_as_missed(Shared<Image>& image) {
 
 }  // namespace
 
-// A truncation removes whole batches, so it may reach down to the start of a piece. A compacted log may
-// be set aside as a whole.
-bool is_truncated_at(const ShrunkLog& log, const Image& image, std::int64_t offset) {
-    if (offset >= restored_end(image) && offset < INT64_MAX - 1) {
-        return false;
-    }
-    const auto piece = std::ranges::upper_bound(image.pieces, offset, {}, &Piece::end_offset);
-    const bool is_in_piece = piece != image.pieces.end() && piece->base_offset <= offset;
-    return log.is_compacted || offset <= log.start_offset ||
-           (log.has_common_records() && (!is_in_piece || log.common_end >= piece->base_offset));
-}
-
 void Misses::add(std::string cause) {
     if (count++ < kKept) {
         causes.push_back(std::move(cause));
@@ -56,7 +44,7 @@ void Misses::add(std::string cause) {
 }
 
 // A deposed leader may not know that yet, but its high watermark cannot pass that of its successor.
-CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
+CutDraft::Claims CutDraft::highest_claims(const Reports& reports, const KeptBatches& kept) {
     Claims claims;
     for (const auto& [broker, report] : reports) {
         for (const Position& position : report ? std::span(*report) : std::span<const Position>()) {
@@ -64,15 +52,18 @@ CutDraft::Claims CutDraft::highest_claims(const Reports& reports) {
             if (led.broker < 0 || position.leader_epoch > led.position.leader_epoch) {
                 led = {broker, position};
             }
+            if (const BatchEnd* batch = find_value(kept, {position.topic_id, position.index})) {
+                led.kept = *batch;
+            }
         }
     }
     return claims;
 }
 
 CutDraft::CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-                   const Losses& losses)
+                   const Losses& losses, const KeptBatches& kept)
     : x_cut(std::move(before)) {
-    Claims claims = highest_claims(reports);
+    Claims claims = highest_claims(reports, kept);
     std::set<kafka::Uuid> present;
     for (const KnownTopic& topic : known) {
         auto own = claims.extract(topic.id);
@@ -156,9 +147,12 @@ void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, con
         (is_open && kafka::cut_over_of(epoch) > kafka::cut_over_of(image.leader_epoch));
     led.lacks_head = keeps_start && epoch != image.leader_epoch &&
                      led.position.start_offset > image.start_offset;
-    led.is_guarded = restored_end(image) > image.start_offset && (loss == nullptr || is_open);
-    led.needs_proof = led.is_guarded &&
-                      (is_open || led.lacks_head || led.position.end_offset < restored_end(image));
+    led.is_mirror = known.is_mirror;
+    // An upload that failed may have left the image without the records below its kept batch.
+    led.is_guarded =
+        (restored_end(image) > image.start_offset || led.kept) && (loss == nullptr || is_open);
+    led.needs_proof = led.is_guarded && (is_open || led.lacks_head || led.kept ||
+                                         led.position.end_offset < restored_end(image));
     const bool begins_anew =
         loss != nullptr && *loss == Loss::given_up && led.position.is_compacted;
     if (!led.needs_proof && (is_open || begins_anew)) {
@@ -219,12 +213,32 @@ std::vector<UploadOrder> CutDraft::orders_for(std::int32_t broker, std::size_t c
     for (std::size_t i = 0; i < std::min(queue.size(), count_max); ++i) {
         const Led& led = x_led[queue[i]];
         const Image& image = led.image ? *led.image : stored(led);
-        orders.push_back((x_rewrites ? next_rewrite : next_upload)(image, led.position));
-        if (led.needs_proof) {
-            orders.back().to = kOnlyCompare;
-        }
+        orders.push_back(led.needs_proof ? next_proof(image, led.position, led.kept)
+                         : x_rewrites    ? next_rewrite(image, led.position)
+                                         : next_upload(image, led.position));
     }
     return orders;
+}
+
+// Returns whether the image follows the log. An order may empty a compacted mirror, and its new copy
+// may lack any batch, so that copy only has to reach the same offset.
+bool CutDraft::take_proof(Led& led, const UploadResult& result) {
+    Image& image = edit(led);
+    const std::int64_t end = led.kept ? led.kept->end_offset : image.uploaded_end;
+    const bool is_copied_again = led.kept && led.is_mirror && led.position.is_compacted;
+    if (led.lacks_head || (!is_copied_again && (result.is_diverged || result.common_end != end))) {
+        keep_stored(led, led.lacks_head ? 0 : result.common_end);
+        return false;
+    }
+    if (led.position.end_offset < end) {
+        miss(led, fmt::format("its log has not reached offset {} again", end));
+        return false;
+    }
+    x_released.push_back({led.position.topic_id, led.position.index});
+    led.needs_proof = false;
+    led.is_guarded = !led.kept;
+    move_to(image, led.position);
+    return true;
 }
 
 // A partition with much to upload goes to the end, so that it does not keep the others waiting.
@@ -238,15 +252,12 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
-        } else if (led.needs_proof && led.lacks_head) {
-            keep_stored(led, 0);
-        } else if (led.needs_proof ? result.is_diverged || result.common_end != image.uploaded_end
-                                   : has_other_records(result) && led.is_guarded) {
+        } else if (led.needs_proof) {
+            if (take_proof(led, result)) {
+                queue.push_back(place);
+            }
+        } else if (has_other_records(result) && led.is_guarded) {
             keep_stored(led, result.common_end);
-        } else if (std::exchange(led.needs_proof, false)) {
-            x_released.push_back({led.position.topic_id, led.position.index});
-            move_to(image, led.position);
-            queue.push_back(place);
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
             queue.push_back(place);

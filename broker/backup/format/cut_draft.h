@@ -20,6 +20,7 @@ struct KnownTopic {
     bool is_left_out = false;  // it is being restored
     // Below this leader epoch, the topic was a mirror with --keep-log-start.
     std::int32_t keeps_start_below = INT32_MIN;
+    bool is_mirror = false;
 };
 
 // By broker: its positions if it has held throughout, or else why it has not.
@@ -42,6 +43,8 @@ enum class Loss : std::uint8_t {
     accepted
 };
 using Losses = std::map<PartitionId, Loss>;
+// For each log that a link was ordered to truncate, the last batch of its image that the order keeps.
+using KeptBatches = std::map<PartitionId, BatchEnd>;
 
 // Whether an image stays as it is until a log proves to have its last record.
 inline bool needs_proof(Loss loss) {
@@ -51,21 +54,18 @@ inline bool needs_proof(Loss loss) {
 struct ShrunkLog {
     PartitionId id;
     std::int64_t start_offset = 0;  // retention explains what it lacks below this
-    std::int64_t common_end = 0;
+    std::int64_t common_end = 0;    // the log has nothing of the image above this
     bool is_compacted = false;
 
     bool has_common_records() const { return common_end > start_offset; }
 };
 
-// Whether an order to truncate the log at this offset explains what it lacks of the image. An order
-// that names only an epoch has an offset of INT64_MAX - 1.
-bool is_truncated_at(const ShrunkLog& log, const Image& image, std::int64_t offset);
-
 class CutDraft {
  public:
-    // An image stays as it is when its log lacks records of it, unless that loss is accepted.
+    // An image stays as it is when its log lacks records of it, unless that loss is accepted, or the
+    // log proves to have its kept batch.
     CutDraft(Cut before, const std::vector<KnownTopic>& known, const Reports& reports,
-             const Losses& losses = {});
+             const Losses& losses = {}, const KeptBatches& kept = {});
 
     // The brokers that have orders to get.
     std::vector<std::int32_t> busy_brokers() const;
@@ -104,11 +104,13 @@ class CutDraft {
         std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
         bool is_guarded = false;  // the image has records, and no loss of them is accepted
         bool needs_proof = false;
+        bool is_mirror = false;
         bool lacks_head = false;  // it may have been copied again, from a later start
+        std::optional<BatchEnd> kept = std::nullopt;  // the batch to prove, if not the last one
     };
     using Claims = std::map<kafka::Uuid, std::map<std::int32_t, Led>>;
 
-    static Claims highest_claims(const Reports& reports);
+    static Claims highest_claims(const Reports& reports, const KeptBatches& kept);
     void add_topic(const KnownTopic& known, std::map<std::int32_t, Led> claims,
                    const Reports& reports, const Losses& losses);
     void add_led(Led led, const Image& image, const KnownTopic& known, const Losses& losses);
@@ -116,6 +118,7 @@ class CutDraft {
     const Image& stored(const Led& led) const;
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
+    bool take_proof(Led& led, const UploadResult& result);
     void keep_stored(Led& led, std::int64_t common_end);
 
     Cut x_cut;

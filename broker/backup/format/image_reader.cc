@@ -88,4 +88,21 @@ Job<SharedBytes> ImageReader::next_piece() {
     co_return take_batches(bytes, std::min(at->end_offset, x_image->end_offset));
 }
 
+Job<BatchEnd> read_kept_batch(Backup backup, PartitionId id, Shared<Image> image,
+                              std::int64_t offset) {
+    while (offset > image->start_offset) {
+        ImageReader reader(backup, id, image, offset - 1);
+        const SharedBytes batches = CO_TRY(co_await reader.next());
+        const auto header = log::parse_batch_header(batches.view());
+        if (!header || header->base_offset >= offset) {
+            co_return fail(Errc::malformed, fmt::format("no batch has offset {}", offset - 1));
+        }
+        if (header->next_offset() == offset) {
+            co_return BatchEnd{offset, header->leader_epoch, header->crc};
+        }
+        offset = header->base_offset;
+    }
+    co_return BatchEnd{offset};
+}
+
 }  // namespace millrace::broker::archive

@@ -1,6 +1,7 @@
 // Reads the records of one partition of a cut in order, from tiered segments and from pieces.
 #pragma once
 
+#include "broker/backup/format/image_rules.h"
 #include "broker/backup/format/tiered_part.h"
 
 namespace millrace::broker::archive {
@@ -28,5 +29,10 @@ class ImageReader {
     std::optional<std::pair<bucket::Stamp, bucket::SegmentIndex>> x_index;
     std::optional<Future<SharedBytes>> x_ahead;  // the piece behind the last one
 };
+
+// The last batch that a truncation at the offset keeps. If it keeps none, the result ends at or below
+// the start of the image. A gap before the offset is reported as damage.
+Job<BatchEnd> read_kept_batch(Backup backup, PartitionId id, Shared<Image> image,
+                              std::int64_t offset);
 
 }  // namespace millrace::broker::archive

@@ -290,6 +290,19 @@ UploadOrder next_upload(const Image& image, const Position& position) {
     return order;
 }
 
+UploadOrder next_proof(const Image& image, const Position& position,
+                       const std::optional<BatchEnd>& batch) {
+    UploadOrder order = next_upload(image, position);
+    order.to = kOnlyCompare;
+    if (batch) {
+        order.from = batch->end_offset;
+        order.has_last_epoch = order.has_last_crc = true;
+        order.last_epoch = batch->epoch;
+        order.last_crc = batch->crc;
+    }
+    return order;
+}
+
 bool take_upload(Image& image, const Position& position, const UploadResult& result) {
     if (result.is_diverged) {
         take_divergence(image, position, result);

@@ -20,11 +20,21 @@ inline constexpr std::uint32_t kLargePieceBytes = kPieceBytes / 2;
 // As UploadOrder::to, this only asks whether the log still has the last uploaded record.
 inline constexpr std::int64_t kOnlyCompare = -1;
 
+// What tells a batch from any other that has ended at its offset.
+struct BatchEnd {
+    std::int64_t end_offset = 0;
+    std::int32_t epoch = -1;
+    std::uint32_t crc = 0;
+};
+
 // Whether the image is already that of this position.
 bool is_current(const Image& image, const Position& position);
 // Moves the image to a position. It counts as missed until uploads have reached that.
 void move_to(Image& image, const Position& position);
 UploadOrder next_upload(const Image& image, const Position& position);
+// Asks whether the log has this batch of the image, or else the last one.
+UploadOrder next_proof(const Image& image, const Position& position,
+                       const std::optional<BatchEnd>& batch);
 // Takes a result without a problem. Returns whether another order has to follow.
 bool take_upload(Image& image, const Position& position, const UploadResult& result);
 

@@ -292,7 +292,8 @@ Job<> CutTaker::take_cut() {
         x_chain.end_plain_form();
     }
     x_is_rewriting = false;
-    archive::CutDraft draft(*x_state, instant.topics, instant.reports, x_shrunk.losses());
+    archive::CutDraft draft(*x_state, instant.topics, instant.reports, x_shrunk.losses(),
+                            x_shrunk.kept_batches());
     fill_header(draft.header());
     CO_TRY(co_await x_export.bring_up_to_date(draft, x_backup, x_chain.next_number()));
     CO_TRY(co_await upload_and_append(draft, instant));

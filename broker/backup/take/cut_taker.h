@@ -53,7 +53,7 @@ class CutTaker {
     CutChain x_chain{x_context, x_backup};
     WindowKeeper x_keeper{x_context, x_backup, x_chain};
     BackupCheck x_check{x_context, x_backup, x_chain, std::bind_front(&CutTaker::note_lost, this)};
-    ShrunkLogs x_shrunk{x_context};
+    ShrunkLogs x_shrunk{x_context, x_backup};
     MetadataExport x_export{x_context};
     Shared<archive::Cut> x_state;  // null until the chain is open; it may be ahead of the last cut
     archive::Misses x_misses;

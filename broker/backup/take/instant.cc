@@ -66,8 +66,10 @@ std::vector<archive::KnownTopic> known_topics(const ControlContext& context,
             topic.replica_count = static_cast<std::int16_t>(
                 std::clamp<std::ptrdiff_t>(std::ssize(state.replicas), 1, topic.replica_count));
         }
-        if (const api::Links& links = *context.services.links; links.keeps_log_start(name)) {
-            topic.keeps_start_below = links.is_mirror(name) ? INT32_MAX : links.epoch_floor(name);
+        const api::Links& links = *context.services.links;
+        topic.is_mirror = links.is_mirror(name);
+        if (links.keeps_log_start(name)) {
+            topic.keeps_start_below = topic.is_mirror ? INT32_MAX : links.epoch_floor(name);
         }
         const std::string mark =
             value_or(context.services.cluster.config_of(controller::paths::topic_entity(name)),

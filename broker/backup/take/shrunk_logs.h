@@ -10,11 +10,12 @@ namespace millrace::broker::backup {
 
 class ShrunkLogs {
  public:
-    explicit ShrunkLogs(ControlContext& context) : x_context(context) {}
+    ShrunkLogs(ControlContext& context, archive::Backup backup)
+        : x_context(context), x_backup(std::move(backup)) {}
 
     // Reads which partitions were waiting under the former controller.
     Job<> load();
-    // If that list was full or unreadable, every partition of this state counts as a possible loss.
+    // If that list was full, unreadable or deleted, every partition of this state counts as a possible loss.
     void complete_from(const archive::Cut& state);
     // Takes the partitions that the draft of this state has kept or released.
     Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);
@@ -23,19 +24,26 @@ class ShrunkLogs {
     // The next cut follows all logs that wait for a decision.
     void accept_all();
     const archive::Losses& losses() const { return x_losses; }
+    const archive::KeptBatches& kept_batches() const { return x_kept; }
     std::size_t waiting_count() const;
     // Empty unless a log waits.
     std::string problem() const;
 
  private:
-    Job<> judge_one(const archive::Cut& state, const archive::ShrunkLog& log);
+    bool is_undecided(const archive::PartitionId& id) const;
+    void decide(const archive::Cut& state, const archive::PartitionId& id, const char* explanation);
+    Job<> follow_order(const archive::Cut& state, const archive::ShrunkLog& log, Instant deadline);
+    Job<> follow_election(const archive::Cut& state, const archive::ShrunkLog& log);
+    void release(const archive::Cut& state, const archive::PartitionId& id);
     std::set<archive::PartitionId> unsettled() const;
     Job<> store(std::set<archive::PartitionId> partitions);
 
     ControlContext& x_context;
+    archive::Backup x_backup;
     archive::Losses x_losses;
+    archive::KeptBatches x_kept;
     std::set<archive::PartitionId> x_stored;  // those that the next controller would wait for
-    bool x_lacks_partitions = false;          // the stored list was full or unreadable
+    bool x_lacks_partitions = false;          // the stored list was full, unreadable or deleted
 };
 
 }  // namespace millrace::broker::backup

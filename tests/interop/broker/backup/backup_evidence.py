@@ -25,6 +25,7 @@ NOT_ENOUGH_REPLICAS = 19
 RARE_CUTS = ["millrace.backup.interval.ms=600000", "controlled.shutdown.retry.backoff.ms=100"]
 TWO_REPLICAS = ["default.replication.factor=2", "min.insync.replicas=1"]
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": "50", "min.cleanable.dirty.ratio": "0.01"}
+WAITING = "/millrace_backup/waiting"
 OTHER_SECRET = "millrace.backup.secret=another-secret-than-that"
 
 
@@ -462,11 +463,11 @@ def vanished_difference(rig):
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
 
 
-def mirrored(rig, *options, partitions=1, count=1):
+def mirrored(rig, *options, partitions=1, count=1, settings=None):
     """The last broker has the only replica, and the first one is the controller."""
     store, site, backups = begin(rig, count, ["min.insync.replicas=1"])
     source = rig.new_site(Directory(rig.folder / "unused").properties(), 1).start()
-    source.write(place := source.create("events", partitions), "copied")
+    source.write(place := source.create("events", partitions, settings=settings), "copied")
     (link := Link(rig.binaries, "moving", source, site)).create("events", *options)
     if count > 1:
         link.await_copy(place)
@@ -534,20 +535,47 @@ def order_for_another_partition(rig):
     rig.checks.equal("a restore has the lost record", restored(rig, store, place, allows_partial=True), ["copied"])
 
 
-def lost_after_a_cut_of_the_tail(rig):
-    """The controller sees the order, and the backup sees only the empty disk."""
-    store, site, backups, link, place = mirrored(rig, count=2)
-    link.run("promote")
-    site.write(place, "set-aside")
+def lose_after_an_order(rig, keeps_first, settings=None):
+    """The controller sees the order, and the backup sees only the later disk. The tail shares its piece with the record before it."""
+    store, site, backups, link, place = mirrored(rig, count=2, settings=settings)
+    (holder := site.brokers[1]).stop()
+    shutil.copytree(holder.data, copy := rig.folder / "copy")
+    site.start()
+    with bucket_away(store):
+        link.source.write(place, "later")
+        link.await_copy(place)
+        link.run("promote")
+        site.write(place, "set-aside")
     backups.await_cut()
     with bucket_away(store):
         link.run("attach", "--topics", "events", "--set-aside-tail")
         link.await_copy(place)
         link.source.stop()
-        site.brokers[1].stop()
-        shutil.rmtree(site.brokers[1].data)
+        holder.stop()
+        shutil.rmtree(holder.data)
+        if keeps_first:
+            copy.rename(holder.data)
         site.start().offset(place)
-    rig.checks.equal("the order explains only the loss of the tail", await_round(backups), 1)
+    for _ in range(3):
+        waiting = await_round(backups)
+    rig.checks.equal("the order explains only the loss of the tail", restored(rig, store, place), ["copied", "later", "set-aside"])
+    link.source.start()
+    link.await_copy(place)
+    backups.await_cut()
+    rig.checks.equal("the backup follows the new copy", restored(rig, store, place), ["copied", "later"])
+    return waiting
+
+
+def lost_after_a_cut_of_the_tail(rig):
+    rig.checks.equal("the backup has waited", lose_after_an_order(rig, keeps_first=False), 1)
+
+
+def older_after_a_cut_of_the_tail(rig):
+    rig.checks.equal("the backup has waited", lose_after_an_order(rig, keeps_first=True), 1)
+
+
+def compacted_and_lost_after_a_cut_of_the_tail(rig):
+    lose_after_an_order(rig, keeps_first=False, settings={"cleanup.policy": "compact"})
 
 
 def attached_after_a_loss(rig, *options):
@@ -604,7 +632,7 @@ def lost_mirror(rig):
     lose_disk("after a promotion that the backup has not seen")
 
 
-def damaged_list_of_waits(rig):
+def damaged_list_of_waits(rig, spoil=("set", WAITING, "garbage")):
     store, site, backups = begin(rig)
     site.write(place := site.create("events"), "only-in-the-backup")
     site.write(intact := site.create("intact"), "first")
@@ -616,7 +644,7 @@ def damaged_list_of_waits(rig):
     for value in "abc":
         site.write(place, value)
     site.trim(place, 2)
-    site.cluster.shell("set", "/millrace_backup/waiting", "garbage")
+    site.cluster.shell(*spoil)
     for controller in "the next controller", "the one after it":
         site.restart()
         site.write(intact, controller)
@@ -625,10 +653,15 @@ def damaged_list_of_waits(rig):
                      ["only-in-the-backup", *site.values(intact)])
     backups.run("resume")
     backups.await_cut()
-    site.cluster.shell("set", "/millrace_backup/waiting", "garbage")
+    site.cluster.shell(*spoil)
     site.restart()
     backups.await_cut()
-    wait(lambda: "garbage" not in str(site.cluster.shell("get", "/millrace_backup/waiting")), "the list is written although nothing waits")
+    wait(lambda: "waiting" in str(site.cluster.shell("ls", "/millrace_backup")), "the list exists")
+    wait(lambda: "garbage" not in str(site.cluster.shell("get", WAITING)), "the list is written although nothing waits")
+
+
+def deleted_list_of_waits(rig):
+    damaged_list_of_waits(rig, ("delete", WAITING))
 
 
 def running_clone(rig):
@@ -743,7 +776,8 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,
-         lost_after_a_cut_of_the_tail, no_tail_left_to_set_aside]
+         lost_after_a_cut_of_the_tail, no_tail_left_to_set_aside, older_after_a_cut_of_the_tail, deleted_list_of_waits,
+         compacted_and_lost_after_a_cut_of_the_tail]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))

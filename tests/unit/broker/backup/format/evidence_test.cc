@@ -100,14 +100,18 @@ struct TenRecords {
                                    Topic{"t", 1, {}, {std::make_shared<const Image>(image)}})}}};
 
     bool is_compacted = false;
+    KnownTopic known{id, "t", 1, 1, {2}, {5}};
+    std::int64_t start = 0;
+    KeptBatches kept;
 
     CutDraft draft(std::int64_t end, const Losses& losses = {}) const {
         Reports reports;
         reports.emplace(2, std::vector{Position{.topic_id = id,
                                                 .leader_epoch = 5,
+                                                .start_offset = start,
                                                 .end_offset = end,
                                                 .is_compacted = is_compacted}});
-        return {before, {{id, "t", 1, 1, {2}, {5}}}, reports, losses};
+        return {before, {known}, reports, losses, kept};
     }
 };
 
@@ -127,16 +131,48 @@ TEST_CASE_METHOD(TenRecords, "An empty, shorter or different log leaves a guarde
     REQUIRE(has_news(before, next.cut(), {}) == !guards);
 }
 
-TEST_CASE_METHOD(TenRecords, "An order to truncate explains only the offsets that it names") {
-    image.pieces = {{.end_offset = 4}, {.base_offset = 4, .end_offset = 10}};
-    REQUIRE(is_truncated_at({.common_end = 4}, image, 6));
-    REQUIRE(!is_truncated_at({.common_end = 3}, image, 6));
-    REQUIRE(!is_truncated_at({}, image, 2));
-    REQUIRE(is_truncated_at({.start_offset = 7}, image, 6));
-    REQUIRE(is_truncated_at({.is_compacted = true}, image, 6));
-    REQUIRE(!is_truncated_at({.is_compacted = true}, image, 10));
-    REQUIRE(is_truncated_at({.common_end = 3}, image, INT64_MAX - 1));
-    REQUIRE(!is_truncated_at({}, image, INT64_MAX - 1));
+TEST_CASE_METHOD(TenRecords, "A truncated log is followed only if it has the batch that was kept") {
+    kept[{id, 0}] = {.end_offset = 6, .epoch = 3, .crc = 77};
+    CutDraft next = draft(20, GENERATE(false, true) ? Losses{{{id, 0}, Loss::waiting}} : Losses());
+    const UploadOrder proof = next.orders_for(2, 1).at(0);
+    REQUIRE(std::tuple(proof.from, proof.to, proof.last_epoch, proof.last_crc) ==
+            std::tuple(6, kOnlyCompare, 3, 77U));
+    const UploadResult result = GENERATE(UploadResult{.common_end = 6}, UploadResult{},
+                                         UploadResult{.is_diverged = true, .common_end = 5});
+    next.take(2, std::vector{result});
+    const bool is_proof = result.common_end == 6;
+    REQUIRE(next.released().size() == (is_proof ? 1U : 0U));
+    if (is_proof) {
+        next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = 9}});
+        REQUIRE(next.orders_for(2, 1).at(0).from == 0);
+    }
+    REQUIRE(next.shrunk().size() == (is_proof ? 0U : 1U));
+    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces.empty() == is_proof);
+}
+
+TEST_CASE_METHOD(TenRecords,
+                 "The kept batch is asked for although a failed upload has emptied the image") {
+    before.topics.clear();
+    kept[{id, 0}] = {.end_offset = 6};
+    CutDraft next = draft(0);
+    next.take(2, std::vector{UploadResult{}});
+    REQUIRE(next.shrunk().size() == 1);
+}
+
+TEST_CASE_METHOD(TenRecords,
+                 "A compacted mirror is followed when its new copy reaches the ordered offset") {
+    kept[{id, 0}] = {.end_offset = 6};
+    is_compacted = true;
+    known.is_mirror = GENERATE(true, false);
+    known.keeps_start_below = INT32_MAX;
+    start = GENERATE(0, 2);
+    const std::int64_t end = GENERATE(5, 6);
+    CutDraft next = draft(end);
+    next.take(2, std::vector{UploadResult{.is_diverged = true}});
+    const bool is_new_copy = known.is_mirror && start == 0;
+    REQUIRE(next.shrunk().empty() == is_new_copy);
+    REQUIRE(next.released().size() == (is_new_copy && end == 6 ? 1U : 0U));
+    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces.size() + next.released().size() == 1);
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
