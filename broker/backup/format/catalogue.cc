@@ -8,10 +8,7 @@ namespace {
 
 // Whether a later cut, which has been read, descends from this one and knows all its topics.
 bool is_remembered(const CutName& cut, const kafka::CutHeader& later, const Window& window) {
-    return cut.number >= window.first &&
-           std::ranges::none_of(later.void_ranges, [&](const auto& range) {
-               return range.first <= cut.number && cut.number < range.end;
-           });
+    return cut.number >= window.first && !is_void(cut, later);
 }
 
 }  // namespace

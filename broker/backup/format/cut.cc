@@ -294,4 +294,10 @@ Status apply_cut(Cut& cut, kafka::CutBody body) {
     return {};
 }
 
+bool is_void(const CutName& cut, const kafka::CutHeader& later) {
+    return std::ranges::any_of(later.void_ranges, [&](const auto& range) {
+        return range.first <= cut.number && cut.number < range.end;
+    });
+}
+
 }  // namespace millrace::broker::archive

@@ -94,4 +94,7 @@ Result<Message> unwrap(std::string_view magic, const bucket::Stamp& stamp, Bytes
     return Message::decode(in, 0);
 }
 
+// Whether a later cut may not descend from this one, as when a clone has written it.
+bool is_void(const CutName& cut, const kafka::CutHeader& later);
+
 }  // namespace millrace::broker::archive

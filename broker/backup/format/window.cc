@@ -36,11 +36,6 @@ bool is_contested(CutNames cuts, std::int64_t number) {
 
 std::optional<CutName> choose_oldest_kept(CutNames cuts, const kafka::CutHeader& newest,
                                           std::int64_t window_start_ms, std::int64_t now_ms) {
-    const auto is_void = [&](const CutName& cut) {
-        return std::ranges::any_of(newest.void_ranges, [&](const auto& range) {
-            return range.first <= cut.number && cut.number < range.end;
-        });
-    };
     // A clock that was set back must not make a later cut look old. A cut from a clock that was ahead
     // says nothing about its age, and must not keep all later ones until its time has come.
     const auto inside = std::ranges::find_if(cuts, [&](const CutName& cut) {
@@ -48,7 +43,7 @@ std::optional<CutName> choose_oldest_kept(CutNames cuts, const kafka::CutHeader&
                cut.time_ms <= std::max(now_ms, cuts.back().time_ms);
     });
     for (const CutName& cut : std::ranges::subrange(cuts.begin(), inside) | std::views::reverse) {
-        if (cut.is_full && cut.time_ms <= window_start_ms && !is_void(cut) &&
+        if (cut.is_full && cut.time_ms <= window_start_ms && !is_void(cut, newest) &&
             !is_contested(cuts, cut.number)) {
             return cut;
         }

@@ -222,8 +222,8 @@ Job<Cut> CutChain::open() {
     CO_TRY(co_await x_backup.mark());
     CO_TRY(co_await set_has_cuts(x_context, true));
     CO_TRY(co_await read_head());
-    const auto cuts = CO_TRY(co_await list_checked(x_backup.keys().cuts()));
-    x_last_whole = archive::last_whole(cuts);
+    auto cuts = CO_TRY(co_await list_checked(x_backup.keys().cuts()));
+    x_whole_at_opening = archive::last_whole(cuts).value_or(CutName());
     CO_TRY(co_await load_last(cuts));
     Cut state = x_last == nullptr ? Cut() : *x_last;
     if (x_head.next_number > std::max<std::int64_t>(state.name.number + 1, 1)) {
@@ -243,6 +243,8 @@ Job<Cut> CutChain::open() {
                  " was stored, but is missing or damaged now. Check "
                  "millrace.bucket.url, and find out what deletes objects in the bucket");
     }
+    std::erase_if(cuts, [&](const CutName& cut) { return archive::is_void(cut, state.header); });
+    x_last_whole = archive::last_whole(cuts);
     x_is_plain = x_last != nullptr && x_last->header.interval_ms < 0;
     x_is_open = true;
     co_return state;
@@ -272,7 +274,7 @@ Job<> CutChain::append(Cut cut, bool is_whole, std::int64_t time_ms, std::int64_
     cut.name = {x_head.next_number, time_ms, is_whole, needs_full_cut(time_ms),
                 x_context.broker.loop().random().next()};
     const Shared<Cut> parent = cut.name.is_full ? nullptr : x_last;
-    archive::note_gap(x_last ? *x_last : Cut{x_last_whole.value_or(CutName())}, cut);
+    archive::note_gap(x_last ? *x_last : Cut{x_whole_at_opening}, cut);
     cut.parents.clear();
     if (parent == nullptr) {
         std::erase_if(cut.departures,

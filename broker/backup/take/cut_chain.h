@@ -19,6 +19,7 @@ class CutChain {
     std::int64_t next_number() const { return x_head.next_number; }
     // Null unless a cut is known to be stored.
     const Shared<archive::Cut>& last() const { return x_last; }
+    // It is never one that a clone may have written.
     const std::optional<archive::CutName>& last_whole() const { return x_last_whole; }
     // What was found damaged within the last window, and has been mended.
     std::vector<std::string> warnings() const;
@@ -61,6 +62,7 @@ class CutChain {
     kafka::BackupHead x_head;
     Shared<archive::Cut> x_last;
     std::optional<archive::CutName> x_last_whole;
+    archive::CutName x_whole_at_opening;  // the newest whole cut in the bucket, whether void or not
     std::map<std::string, Instant> x_warnings;
     std::optional<std::int64_t> x_checked;
     bool x_has_lost_last = false;
