@@ -98,7 +98,13 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
                                   std::ranges::count(latest.isr, x_node.broker_id()) == 0 &&
                                   (now.log_end_offset == now.log_start_offset ||
                                    now.log_end_offset < partition.log().compaction_reach());
-    CHECK(now.high_watermark >= before.high_watermark || has_started_anew,
+    // The start of an empty mirror falls to the base of the batch that contains it, and TieredStarts
+    // checks that batch.
+    const bool has_begun_inside_batch = before.log_start_offset == before.log_end_offset &&
+                                        now.judged_falls > before.judged_falls &&
+                                        partition.follows() &&
+                                        now.log_end_offset > before.log_end_offset;
+    CHECK(now.high_watermark >= before.high_watermark || has_started_anew || has_begun_inside_batch,
           "a high watermark falls only when a compacted replica outside the ISR starts anew");
     CHECK(now.log_start_offset >= before.log_start_offset || now.judged_falls > before.judged_falls,
           "a log start falls only when a follower begins from the bucket");
