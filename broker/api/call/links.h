@@ -28,7 +28,7 @@ class Links {
     // Whether the topic's link keeps the records that the source deletes.
     virtual bool keeps_log_start(const std::string& topic) const = 0;
     // The offset at which a link was last ordered to truncate the log, if that order was still pending
-    // in this leader epoch or came later.
+    // in this leader epoch or came later. An order that names only an epoch has none.
     virtual std::optional<std::int64_t> truncation_since(const kafka::TopicPartition& at,
                                                          std::int32_t epoch) const = 0;
     // The lowest leader epoch that the topic may have. After a cut-over, its own epochs begin there.

@@ -161,7 +161,7 @@ void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, con
     if (led.needs_proof) {
         led.image.emplace(image).is_missed = true;
         if (!is_open) {
-            x_shorter.push_back(id);
+            x_shorter.push_back({.id = id, .is_compacted = led.position.is_compacted});
         }
     } else if (begins_anew) {
         move_to(led.image.emplace(), led.position);

@@ -93,7 +93,7 @@ class CutDraft {
     // The partitions that are missed because of the guard.
     const std::vector<ShrunkLog>& shrunk() const { return x_shrunk; }
     // The guarded partitions whose logs lack the start or the end of their images, compared or not.
-    const std::vector<PartitionId>& shorter() const { return x_shorter; }
+    const std::vector<ShrunkLog>& shorter() const { return x_shorter; }
     // The losses that this draft has settled: by a proof, by an order, or because no records are kept.
     const std::vector<PartitionId>& released() const { return x_released; }
 
@@ -123,7 +123,7 @@ class CutDraft {
 
     Cut x_cut;
     std::vector<ShrunkLog> x_shrunk;
-    std::vector<PartitionId> x_shorter;
+    std::vector<ShrunkLog> x_shorter;
     std::vector<PartitionId> x_released;
     std::vector<Led> x_led;  // in the order of topics and partitions
     std::map<std::int32_t, std::deque<std::size_t>> x_queues;  // places in x_led, by broker

@@ -48,11 +48,14 @@ kafka::TopicPartition place_in(const archive::Cut& cut, const archive::Partition
 }
 
 // Where a link was ordered to truncate the log since its last comparison, if that is within the image.
+// An order at any offset may empty a compacted log.
 std::optional<std::int64_t> ordered_offset(const api::Links& links, const archive::Cut& cut,
-                                           const archive::PartitionId& id) {
-    const archive::Image& image = *image_in(cut, id);
-    const auto offset = links.truncation_since(place_in(cut, id), image.leader_epoch);
-    return offset < archive::restored_end(image) ? offset : std::nullopt;
+                                           const archive::ShrunkLog& log) {
+    const archive::Image& image = *image_in(cut, log.id);
+    const std::int64_t end = archive::restored_end(image);
+    const auto offset = links.truncation_since(place_in(cut, log.id), image.leader_epoch);
+    return offset && (*offset < end || log.is_compacted) ? std::optional(std::min(*offset, end))
+                                                         : std::nullopt;
 }
 
 // An automatic unclean election explains only a lost tail.
@@ -175,7 +178,7 @@ Job<> ShrunkLogs::follow_order(const archive::Cut& state, const archive::ShrunkL
         co_return {};
     }
     const api::Links& links = *x_context.services.links;
-    const std::int64_t offset = ordered_offset(links, state, log.id).value_or(INT64_MAX);
+    const std::int64_t offset = ordered_offset(links, state, log).value_or(INT64_MAX);
     const std::int64_t unproved = value_or(x_kept, log.id, {INT64_MAX}).end_offset;
     const Instant now = x_context.broker.loop().now();
     if (std::min(offset, unproved) <= log.start_offset) {
@@ -213,7 +216,7 @@ void ShrunkLogs::release(const archive::Cut& state, const archive::PartitionId& 
     const archive::Image& image = *image_in(state, id);
     if (kept != x_kept.end() &&
         (!image.is_missed || (image.uploaded_end >= kept->second.end_offset &&
-                              !ordered_offset(*x_context.services.links, state, id)))) {
+                              !ordered_offset(*x_context.services.links, state, {id})))) {
         x_context.services.events.emit(
             {kLogBehindBackup, events::of_partition(place_in(state, id)), kFollows,
              fmt::format("it was truncated at offset {}", kept->second.end_offset), kOfOrder});
@@ -232,10 +235,10 @@ std::set<archive::PartitionId> ShrunkLogs::unsettled() const {
 }
 
 Job<> ShrunkLogs::judge(Shared<archive::Cut> state, const archive::CutDraft& draft) {
-    for (const archive::PartitionId& id : draft.shorter()) {
+    for (const archive::ShrunkLog& log : draft.shorter()) {
         // The next controller would wait for it, so one that a link has truncated is not stored.
-        if (!ordered_offset(*x_context.services.links, *state, id)) {
-            x_losses.try_emplace(id, Loss::possible);
+        if (!ordered_offset(*x_context.services.links, *state, log)) {
+            x_losses.try_emplace(log.id, Loss::possible);
         }
     }
     for (const archive::PartitionId& id : draft.released()) {

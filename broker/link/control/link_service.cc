@@ -159,8 +159,9 @@ class BrokerLinks final : public LinkService {
         const auto record = value_or(x_mirrors.records(), at.topic, {});
         const auto* last =
             record == nullptr ? nullptr : find_value(record->truncations, at.partition.value());
-        return last != nullptr && epoch < last->next_epoch ? std::optional(last->offset)
-                                                           : std::nullopt;
+        return last != nullptr && epoch < last->next_epoch && last->offset < INT64_MAX - 1
+                   ? std::optional(last->offset)
+                   : std::nullopt;
     }
 
     void leader_changed(replica::Partition& partition) override {

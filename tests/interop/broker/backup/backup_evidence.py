@@ -578,6 +578,34 @@ def compacted_and_lost_after_a_cut_of_the_tail(rig):
     lose_after_an_order(rig, keeps_first=False, settings={"cleanup.policy": "compact"})
 
 
+def emptied_by_an_order_beyond_the_cut(rig):
+    """The mirror has gaps, so it is emptied. The source no longer has the last batch of the cut."""
+    def write_keys(prefix):
+        source.configure("events", {"min.compaction.lag.ms": "0"})
+        first = source.offset(place)
+        wait(lambda: source.send(place, [("same", prefix)]) and source.records(place)[1][0] >= first + 2, "the source is compacted")
+        source.configure("events", {"min.compaction.lag.ms": "9000000"})  # the mirror copies it, and is never cleaned
+
+    store, site, backups = begin(rig, settings=["min.insync.replicas=1"])
+    source = rig.new_site(Directory(rig.folder / "unused").properties(), 1, ["log.cleaner.backoff.ms=50"]).start()
+    source.write(place := source.create("events", settings=COMPACTED), "stays")
+    write_keys("before")
+    (link := Link(rig.binaries, "moving", source, site)).create("events")
+    link.await_copy(place)
+    link.run("promote")
+    backups.await_cut()
+    write_keys("after")
+    with bucket_away(store):
+        site.write(place, "set-aside")
+        link.run("attach", "--topics", "events", "--set-aside-tail")
+        source.stop()
+    rig.checks.equal("the backup does not take the empty log for a lost one", [await_round(backups) for _ in range(3)], [0] * 3)
+    source.start()
+    link.await_copy(place)
+    backups.await_cut()
+    rig.checks.equal("the backup follows the new copy", set(restored(rig, store, place)), {"stays", "after"})
+
+
 def attached_after_a_loss(rig, *options):
     store, site, backups, link, place = mirrored(rig)
     link.run("promote")
@@ -692,9 +720,17 @@ def all_disks_back(rig):
     backups.await_cut()
     epoch = site.leader_epoch(place)
     site.kill()
-    Backups(earlier.start().router).wait(lambda found: found["has_conflict"], "the later cuts are found")
+    (of_earlier := Backups(earlier.start().router)).wait(lambda found: found["has_conflict"], "the later cuts are found")
     wait(lambda: earlier.leader_epoch(place) > epoch + 1000, "no leader epoch is used again")
     rig.checks.equal("the backup keeps the later records", restored(rig, store, place), ["first", "second"])
+    packs = files(store, "/packs/")[0].parent
+    packs.rename(rig.folder / "packs")
+    packs.write_text("This is no directory.")
+    of_earlier.run("resume")
+    for controller in "the controller", "the next one":
+        found = of_earlier.wait(lambda found: not found["has_conflict"] and found["missed_count"] and found, "the upload fails")
+        rig.checks.equal(f"{controller} counts no cut of the other copy", found["whole_at_ms"], -1)
+        earlier.restart()
 
 
 def damaged_head(rig):
@@ -777,7 +813,7 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,
          lost_after_a_cut_of_the_tail, no_tail_left_to_set_aside, older_after_a_cut_of_the_tail, deleted_list_of_waits,
-         compacted_and_lost_after_a_cut_of_the_tail]
+         compacted_and_lost_after_a_cut_of_the_tail, emptied_by_an_order_beyond_the_cut]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
