@@ -19,7 +19,7 @@ class CutChain {
     std::int64_t next_number() const { return x_head.next_number; }
     // Null unless a cut is known to be stored.
     const Shared<archive::Cut>& last() const { return x_last; }
-    // It is never one that a clone may have written.
+    // Void cuts, such as those of a clone, do not count.
     const std::optional<archive::CutName>& last_whole() const { return x_last_whole; }
     // What was found damaged within the last window, and has been mended.
     std::vector<std::string> warnings() const;

@@ -48,7 +48,7 @@ kafka::TopicPartition place_in(const archive::Cut& cut, const archive::Partition
 }
 
 // Where a link was ordered to truncate the log since its last comparison, if that is within the image.
-// An order at any offset may empty a compacted log.
+// An order at any offset may empty a compacted log, for which the result is at most the image's end.
 std::optional<std::int64_t> ordered_offset(const api::Links& links, const archive::Cut& cut,
                                            const archive::ShrunkLog& log) {
     const archive::Image& image = *image_in(cut, log.id);
@@ -219,7 +219,7 @@ void ShrunkLogs::release(const archive::Cut& state, const archive::PartitionId& 
                               !ordered_offset(*x_context.services.links, state, {id})))) {
         x_context.services.events.emit(
             {kLogBehindBackup, events::of_partition(place_in(state, id)), kFollows,
-             fmt::format("it was truncated at offset {}", kept->second.end_offset), kOfOrder});
+             fmt::format("it has those below offset {}", kept->second.end_offset), kOfOrder});
         x_kept.erase(kept);
     }
 }

@@ -729,7 +729,7 @@ def all_disks_back(rig):
     of_earlier.run("resume")
     for controller in "the controller", "the next one":
         found = of_earlier.wait(lambda found: not found["has_conflict"] and found["missed_count"] and found, "the upload fails")
-        rig.checks.equal(f"{controller} counts no cut of the other copy", found["whole_at_ms"], -1)
+        rig.checks.equal(f"{controller} counts no cut of the other copy", (found["whole_at_ms"], found["restorable_from_ms"]), (-1, -1))
         earlier.restart()
 
 
