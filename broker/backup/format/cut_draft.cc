@@ -319,9 +319,22 @@ void CutDraft::leave_out(const kafka::Uuid& topic_id, const std::string& cause) 
     queue_uploads();
 }
 
+// Whether an upload has begun anew and failed at once. An empty image would not show a loss of the disk.
+bool CutDraft::has_lost_all_pieces(const Led& led) const {
+    if (!led.image || !led.image->is_missed || !(led.is_guarded || led.kept)) {
+        return false;
+    }
+    const Image& before = stored(led);
+    return restored_end(*led.image) <= led.image->start_offset && before.tier.end_offset == 0 &&
+           restored_end(before) > led.image->start_offset;
+}
+
 const Cut& CutDraft::cut() {
     std::map<kafka::Uuid, Topic> changed;
     for (Led& led : x_led) {
+        if (has_lost_all_pieces(led)) {
+            led.image.emplace(stored(led)).is_missed = true;
+        }
         if (led.image && *led.image != stored(led)) {
             CHECK(!invariants(*led.image));
             const kafka::Uuid& id = led.position.topic_id;

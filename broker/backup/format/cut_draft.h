@@ -119,6 +119,7 @@ class CutDraft {
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
     bool take_proof(Led& led, const UploadResult& result);
+    bool has_lost_all_pieces(const Led& led) const;
     void keep_stored(Led& led, std::int64_t common_end);
 
     Cut x_cut;

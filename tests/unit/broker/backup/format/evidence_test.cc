@@ -145,9 +145,11 @@ TEST_CASE_METHOD(TenRecords, "A truncated log is followed only if it has the bat
     if (is_proof) {
         next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = 9}});
         REQUIRE(next.orders_for(2, 1).at(0).from == 0);
+        next.take(
+            2, std::vector{UploadResult{.reached = 20, .pieces = {{.end_offset = 20, .size = 1}}}});
     }
     REQUIRE(next.shrunk().size() == (is_proof ? 0U : 1U));
-    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces.empty() == is_proof);
+    REQUIRE(next.cut().topics.at(id)->partitions[0]->uploaded_end == (is_proof ? 20 : 10));
 }
 
 TEST_CASE_METHOD(TenRecords,
@@ -172,7 +174,17 @@ TEST_CASE_METHOD(TenRecords,
     const bool is_new_copy = known.is_mirror && start == 0;
     REQUIRE(next.shrunk().empty() == is_new_copy);
     REQUIRE(next.released().size() == (is_new_copy && end == 6 ? 1U : 0U));
-    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces.size() + next.released().size() == 1);
+    REQUIRE(next.busy_brokers().size() == next.released().size());
+}
+
+TEST_CASE_METHOD(TenRecords, "An image that is uploaded again stays until its first new piece") {
+    is_compacted = true;
+    CutDraft next = draft(20);
+    next.take(2, std::vector{UploadResult{.has_gaps = true, .read_by = {.leader_epoch = 5}}});
+    REQUIRE(next.orders_for(2, 1).at(0).from == 0);
+    next.drop(2, "its disk has failed");
+    image.is_missed = true;
+    REQUIRE(*next.cut().topics.at(id)->partitions[0] == image);
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
