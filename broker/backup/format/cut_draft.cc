@@ -241,9 +241,11 @@ bool CutDraft::take_proof(Led& led, const UploadResult& result) {
     return true;
 }
 
-// A partition with much to upload goes to the end, so that it does not keep the others waiting.
+// A partition with much to upload goes to the end, so that it does not keep the others waiting. One
+// that has just begun anew goes first, because only its first piece makes that beginning last.
 void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) {
     std::deque<std::size_t>& queue = x_queues.at(broker);
+    std::vector<std::size_t> begun_anew;
     for (const UploadResult& result : results.first(std::min(results.size(), queue.size()))) {
         const std::size_t place = queue.front();
         queue.pop_front();
@@ -260,11 +262,12 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
             keep_stored(led, result.common_end);
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
-            queue.push_back(place);
+            has_lost_all_pieces(led) ? begun_anew.push_back(place) : queue.push_back(place);
         } else if (image.is_missed) {
             miss(led, "it was compacted beyond the cut before its upload");
         }
     }
+    queue.insert(queue.begin(), begun_anew.begin(), begun_anew.end());
 }
 
 void CutDraft::drop(std::int32_t broker, const std::string& cause) {
@@ -319,7 +322,7 @@ void CutDraft::leave_out(const kafka::Uuid& topic_id, const std::string& cause) 
     queue_uploads();
 }
 
-// Whether an upload has begun anew and failed at once. An empty image would not show a loss of the disk.
+// Whether an upload has begun anew, and has no piece yet. An empty image would not show a loss of the disk.
 bool CutDraft::has_lost_all_pieces(const Led& led) const {
     if (!led.image || !led.image->is_missed || !(led.is_guarded || led.kept)) {
         return false;
@@ -331,9 +334,11 @@ bool CutDraft::has_lost_all_pieces(const Led& led) const {
 
 const Cut& CutDraft::cut() {
     std::map<kafka::Uuid, Topic> changed;
+    std::set<PartitionId> restored;
     for (Led& led : x_led) {
         if (has_lost_all_pieces(led)) {
             led.image.emplace(stored(led)).is_missed = true;
+            restored.insert({led.position.topic_id, led.position.index});
         }
         if (led.image && *led.image != stored(led)) {
             CHECK(!invariants(*led.image));
@@ -344,6 +349,7 @@ const Cut& CutDraft::cut() {
         }
         led.image.reset();
     }
+    std::erase_if(x_released, [&](const PartitionId& id) { return restored.contains(id); });
     for (auto& [id, topic] : changed) {
         x_cut.topics[id] = std::make_shared<const Topic>(std::move(topic));
     }

@@ -265,6 +265,7 @@ Job<> ShrunkLogs::forget_settled() {
 }
 
 void ShrunkLogs::accept_all() {
+    std::erase_if(x_kept, [this](const auto& kept) { return !is_undecided(kept.first); });
     std::ranges::replace(x_losses | std::views::values, Loss::waiting, Loss::given_up);
 }
 

@@ -179,12 +179,22 @@ TEST_CASE_METHOD(TenRecords,
 
 TEST_CASE_METHOD(TenRecords, "An image that is uploaded again stays until its first new piece") {
     is_compacted = true;
-    CutDraft next = draft(20);
+    CutDraft next = draft(20, {{{id, 0}, Loss::possible}});
+    next.take(2, std::vector{UploadResult{.common_end = 10}});
     next.take(2, std::vector{UploadResult{.has_gaps = true, .read_by = {.leader_epoch = 5}}});
     REQUIRE(next.orders_for(2, 1).at(0).from == 0);
     next.drop(2, "its disk has failed");
     image.is_missed = true;
     REQUIRE(*next.cut().topics.at(id)->partitions[0] == image);
+    REQUIRE(next.released().empty());
+}
+
+TEST_CASE_METHOD(TenRecords, "An upload that has begun anew has the next turn") {
+    Reports reports;
+    reports.emplace(2, std::vector{Position{id, 0, 5, 0, 20}, Position{id, 1, 5, 0, 20}});
+    CutDraft next(before, {{id, "t", 1, 2, {2, 2}, {5, 5}}}, reports);
+    next.take(2, std::vector{UploadResult{.has_gaps = true, .read_by = {.leader_epoch = 5}}});
+    REQUIRE(next.orders_for(2, 1).at(0).index == 0);
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
