@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -28,6 +29,15 @@ public class LinkReaders {
         }
     }
 
+    /** A restore removes the members of groups. The consumer joins again in its next poll, and repeats these records. */
+    private static void commit(KafkaConsumer<String, String> consumer) {
+        try {
+            consumer.commitSync();
+        } catch (CommitFailedException error) {
+            error.printStackTrace();
+        }
+    }
+
     private static void read(String brokers, List<String> topics, String name, String protocol) {
         boolean hasGroup = !protocol.equals("none");
         Properties settings = new Properties();
@@ -51,7 +61,7 @@ public class LinkReaders {
                     System.out.println(name + " " + each.topic() + " " + each.partition() + " " + each.offset() + " " + each.value());
                 }
                 if (hasGroup && !records.isEmpty()) {
-                    consumer.commitSync();
+                    commit(consumer);
                 }
             }
         }
