@@ -21,9 +21,11 @@ std::unexpected<Error> not_wanted() {
 std::optional<std::int64_t> restart_offset(const SegmentSet& segments, const LogConfig& config,
                                            std::int64_t end_offset) {
     const std::int64_t first = segments.begin()->first;
-    // A start completes an interrupted restart, but not an interrupted cut.
+    // A start completes an interrupted restart, but not an interrupted cut. The deleted records
+    // of a mirror may differ from the source's, which would then never end their transactions.
     if (end_offset == segments.start_offset() &&
-        (config.cleanup_compact || end_offset < segments.compaction_reach())) {
+        (config.cleanup_compact || end_offset < segments.compaction_reach() ||
+         config.mirror != MirrorRole::none)) {
         return end_offset;
     }
     if (end_offset > first || (end_offset == first && segments.has_remote_part())) {
