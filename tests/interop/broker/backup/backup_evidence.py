@@ -216,7 +216,8 @@ def older_disk(rig, is_empty=False):
     for value in "abc":
         site.write(place, value)
     site.restart()
-    found = backups.wait(lambda found: found["lost_partitions"] and found, "it is noticed although the log has grown")
+    found = backups.wait(lambda found: found["lost_partitions"] and found["last_cut"]["number"] >= 0 and found,
+                         "it is noticed although the log has grown")
     rig.checks.equal(f"no cut is written: {found['problem']}", found["last_cut"], cut)
     rig.checks.equal("a restore has the lost records", restored(rig, store, place), ["first", "second"])
     backups.run("resume")
@@ -422,8 +423,9 @@ def refilled_in_the_same_epoch(rig):
     store, site, backups, place = lose_compacted_log(rig)
     site.cluster.shell("set", "/brokers/topics/state/partitions/0/state",
                        '{"controller_epoch":1,"leader":0,"version":1,"leader_epoch":0,"isr":[0]}')
-    rig.checks.equal("the epoch is used again", site.start().leader_epoch(place), 1)
+    site.start()
     backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    rig.checks.equal("the epoch is used again", site.leader_epoch(place), 1)
     site.send(place, [("a", "first")])
     rig.checks.equal("the backup waits while the checksum differs", await_round(backups), 1)
     remove_first_batch(site, place)
