@@ -246,6 +246,9 @@ bool CutDraft::take_proof(Led& led, const UploadResult& result) {
 void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) {
     std::deque<std::size_t>& queue = x_queues.at(broker);
     std::vector<std::size_t> begun_anew;
+    const auto queue_again = [&](std::size_t place) {
+        has_lost_all_pieces(x_led[place]) ? begun_anew.push_back(place) : queue.push_back(place);
+    };
     for (const UploadResult& result : results.first(std::min(results.size(), queue.size()))) {
         const std::size_t place = queue.front();
         queue.pop_front();
@@ -256,13 +259,13 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
             image.rewrite = {};
         } else if (led.needs_proof) {
             if (take_proof(led, result)) {
-                queue.push_back(place);
+                queue_again(place);
             }
         } else if (has_other_records(result) && led.is_guarded) {
             keep_stored(led, result.common_end);
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
-            has_lost_all_pieces(led) ? begun_anew.push_back(place) : queue.push_back(place);
+            queue_again(place);
         } else if (image.is_missed) {
             miss(led, "it was compacted beyond the cut before its upload");
         }
