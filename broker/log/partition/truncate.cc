@@ -124,8 +124,9 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
     if (log.tier().is_marked() || before.write_files ||
         offset < log.segments().compaction_reach()) {
         TRY(drop_segments_behind(log, -1));
-    } else if (!log.segments().all().empty() && offset <= log.segments().begin()->first) {
-        TRY(drop_segments_behind(log, offset - 1));
+    } else if (!log.segments().all().empty() &&
+               (offset < log.segments().end_offset() || offset <= log.segments().begin()->first)) {
+        TRY(drop_segments_behind(log, -1));  // a crash must not raise the start
     }
     TRY(drop_segments(log, log.segments().begin(), log.segments().end()));
     TRY(log.producers().remove_snapshots([](std::int64_t) { return true; }));

@@ -377,6 +377,35 @@ TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
     }
 }
 
+TEST_CASE("A crash while a mirror is cut at its start does not raise that start") {
+    LogConfig config;
+    config.segment_bytes = 1000;
+    config.mirror = MirrorRole::read_only;
+    for (int steps = 0, taken = 0; taken >= steps; ++steps) {
+        World world;
+        auto log = world.open(config);
+        for (int offset = 0; offset < 50; ++offset) {
+            REQUIRE(log->append_as_follower(make_batch({.records = 1}, {}, offset), 0).ok());
+        }
+        log->durability().sync_soon();
+        world.settle();
+        REQUIRE(log->segment_starts().size() > 2);
+        log->set_high_watermark(50);
+        REQUIRE(log->advance_log_start_offset(5));
+        world.settle();
+        taken = 0;
+        world.files.set_fault([&](std::string_view, const std::string&) {
+            return taken++ < steps ? std::nullopt : std::optional(Error{Errc::io_error, "killed"});
+        });
+        (void)world.truncate(*log, 5);
+        log.reset();
+        world.settle();
+        world.files.set_fault(nullptr);
+        world.writer->open_files()->close_all();
+        REQUIRE(world.open(config, {.recovery_point = 50})->log_start_offset() <= 5);
+    }
+}
+
 TEST_CASE("A log whose files are removed while it is open takes appends, and is repaired") {
     Replica own;
     const bool is_whole = GENERATE(false, true);
