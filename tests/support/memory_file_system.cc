@@ -240,7 +240,7 @@ Result<std::vector<DirectoryEntry>> MemoryFileSystem::list(const std::string& di
     }
     for (const std::string& path : x_directories) {
         if (parent_of(path) == directory) {
-            entries.push_back({name_in(path), true, 0, 0});
+            entries.push_back({name_in(path), true, 0, x_directory_millis});
         }
     }
     std::ranges::sort(entries, {}, &DirectoryEntry::name);

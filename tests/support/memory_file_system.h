@@ -42,6 +42,9 @@ class MemoryFileSystem : public runtime::FileSystem {
     using InspectionFault = std::function<bool(const std::string& path)>;
     void set_inspection_fault(InspectionFault fault) { x_inspection_fault = std::move(fault); }
 
+    // All files have the modification time 0. Directories are older, unless a test sets their time.
+    void set_directory_millis(std::int64_t millis) { x_directory_millis = millis; }
+
     // What free_bytes answers. Writes do not change it.
     void set_free_bytes(std::uint64_t bytes) { x_free_bytes = bytes; }
 
@@ -76,6 +79,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     Status faulted(std::string_view operation, const std::string& path) const;
 
     std::uint64_t x_free_bytes = std::uint64_t{1} << 40;
+    std::int64_t x_directory_millis = -1;
     // Paths are absolute or relative, taken as they are. A folder is an entry without a node.
     std::map<std::string, std::shared_ptr<Node>> x_files;
     std::map<std::string, std::shared_ptr<Node>> x_durable_files;

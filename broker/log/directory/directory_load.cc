@@ -153,8 +153,9 @@ std::vector<DirectoryLoad::Folder> DirectoryLoad::find_folders(
         // The checkpoints have one entry for a partition. Its current log is listed before any future log.
         if (partition && seen.insert(*partition).second) {
             folders.push_back({*partition, x_home.path_of(entry.name), future.has_value()});
+            // An equal time proves nothing: file times advance in ticks, of up to seconds.
             folders.back().hints.is_untouched =
-                closed_millis && entry.modified_millis <= *closed_millis;
+                closed_millis && entry.modified_millis < *closed_millis;
         } else if (future || is_deleted_folder(entry.name)) {
             x_loaded.folders_to_remove.push_back(x_home.path_of(entry.name));
         } else if (!is_stray_folder(entry.name)) {

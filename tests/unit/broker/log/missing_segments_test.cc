@@ -125,6 +125,17 @@ TEST_CASE("The compaction of another broker is no damage, and a later loss is") 
     REQUIRE(own.damaged() == Bases{20});
 }
 
+TEST_CASE("A segment is missed although it was removed in the clock tick of the shutdown") {
+    Replica own;
+    own.end(true);
+    REQUIRE(own.files.remove(kList));
+    own.remove_segment(10);
+    own.files.set_directory_millis(0);
+    own.start();
+    own.assign(false, false);
+    REQUIRE(own.damaged() == Bases{10});
+}
+
 TEST_CASE("Without a list, a gap above the cleaner's checkpoint is damage") {
     const bool is_compacted = GENERATE(false, true);
     const bool is_only_replica = GENERATE(false, true);
