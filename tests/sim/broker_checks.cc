@@ -105,7 +105,8 @@ void BrokerChecks::compare(const Partition& partition, const Seen& before, const
                                         partition.follows() &&
                                         now.log_end_offset > before.log_end_offset;
     CHECK(now.high_watermark >= before.high_watermark || has_started_anew || has_begun_inside_batch,
-          "a high watermark falls only when a compacted replica outside the ISR starts anew");
+          "a high watermark falls only when a compacted replica outside the ISR starts anew, or "
+          "with the start of an empty mirror");
     CHECK(now.log_start_offset >= before.log_start_offset || now.judged_falls > before.judged_falls,
           "a log start falls only when a follower begins from the bucket");
     CHECK(!partition.leads() || latest.leader_epoch > old.leader_epoch ||

@@ -120,13 +120,14 @@ Status restart_log_at(LogParts& log, std::int64_t offset, Prehistory before) {
         (log.config().cleanup_compact || offset < log.segments().compaction_reach())) {
         log.segments().set_compaction_reach(log.segments().end_offset());
     }
-    // What a crash leaves of a tiered log must go on where its remote part ends.
-    if (log.tier().is_marked() || before.write_files ||
-        offset < log.segments().compaction_reach()) {
+    // The newest segments go first if a crash must not raise the start. That is so for a log that
+    // goes back, and for a tiered one, which must go on where its remote part ends.
+    const bool goes_back =
+        offset < log.segments().compaction_reach() ||
+        (!log.segments().all().empty() &&
+         (offset < log.segments().end_offset() || offset <= log.segments().begin()->first));
+    if (goes_back || log.tier().is_marked() || before.write_files) {
         TRY(drop_segments_behind(log, -1));
-    } else if (!log.segments().all().empty() &&
-               (offset < log.segments().end_offset() || offset <= log.segments().begin()->first)) {
-        TRY(drop_segments_behind(log, -1));  // a crash must not raise the start
     }
     TRY(drop_segments(log, log.segments().begin(), log.segments().end()));
     TRY(log.producers().remove_snapshots([](std::int64_t) { return true; }));

@@ -18,14 +18,11 @@ std::unexpected<Error> not_wanted() {
 // Where the log begins again if the cut leaves none of its segments. A tiered log that is cut at its
 // first segment keeps its remote part. Below that the state of its producers is unknown, so it gives
 // up that part too, and its leader sends it to the bucket again.
-std::optional<std::int64_t> restart_offset(const SegmentSet& segments, const LogConfig& config,
-                                           std::int64_t end_offset) {
+std::optional<std::int64_t> restart_offset(const SegmentSet& segments, std::int64_t end_offset) {
     const std::int64_t first = segments.begin()->first;
-    // A start completes an interrupted restart, but not an interrupted cut. The deleted records
-    // of a mirror may differ from the source's, which would then never end their transactions.
-    if (end_offset == segments.start_offset() &&
-        (config.cleanup_compact || end_offset < segments.compaction_reach() ||
-         config.mirror != MirrorRole::none)) {
+    // The deleted records below the start may differ from the leader's, which would then never end
+    // their transactions.
+    if (end_offset == segments.start_offset()) {
         return end_offset;
     }
     if (end_offset > first || (end_offset == first && segments.has_remote_part())) {
@@ -65,7 +62,7 @@ Result<TruncationPlace> find_cut(LogView& view, SegmentSet::Iterator at, std::in
 
 Status plan_truncation(LogView& view, std::int64_t end_offset, std::int64_t last_snapshot,
                        TruncationPlan& plan) {
-    if (const auto restart = restart_offset(view.segments(), view.config(), end_offset)) {
+    if (const auto restart = restart_offset(view.segments(), end_offset)) {
         plan.end_offset = *restart;
         return {};
     }
@@ -140,7 +137,7 @@ void Truncations::attempt() {
             x_log.durability().note_dropped_epoch();
         }
         end({});
-    } else if (const auto restart = restart_offset(x_log.segments(), x_log.config(), end_offset)) {
+    } else if (const auto restart = restart_offset(x_log.segments(), end_offset)) {
         end(apply_truncation(x_log, {.end_offset = *restart}));
     } else {
         // The plan reads producer snapshots by their names, so these must be written first.

@@ -388,6 +388,26 @@ TEST_CASE("A crash at any step of retention or a truncation leaves no damage") {
     }
 }
 
+TEST_CASE("A log that is cut at its start forgets the transactions of its deleted records") {
+    World world;
+    LogConfig config;
+    config.segment_bytes = 1000;
+    auto log = world.open(config);
+    REQUIRE(log->append_as_follower(make_batch({}, {7, 0, 0, true}), 0).ok());
+    for (int offset = 1; offset < 30; ++offset) {
+        REQUIRE(log->append_as_follower(make_batch({}, {}, offset), 0).ok());
+    }
+    log->set_high_watermark(30);
+    const std::int64_t start = GENERATE(range(1, 30));
+    CAPTURE(start);
+    REQUIRE(log->advance_log_start_offset(start));
+    world.settle();
+    REQUIRE(world.truncate(*log, start));
+    REQUIRE(log->append_as_follower(make_batch({}, {}, start), 0).ok());
+    log->set_high_watermark(start + 1);
+    REQUIRE(log->last_stable_offset() == start + 1);
+}
+
 TEST_CASE("A crash while a mirror is cut at its start does not raise that start") {
     LogConfig config;
     config.segment_bytes = 1000;
