@@ -7,6 +7,7 @@
 
 #include "broker/api/call/links.h"
 #include "broker/backup/format/image_reader.h"
+#include "broker/metadata/history_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
@@ -89,7 +90,12 @@ Job<> ShrunkLogs::load() {
     const Znodes::Node parent =
         CO_TRY(co_await x_context.znodes.get(std::string(controller::paths::kBackup)));
     const auto stored = list_in(node, parent);
-    x_lacks_partitions = !stored || std::ssize(stored->partitions) >= kStoredPartitionsMax;
+    const auto history = controller::decode_history(
+        data_of(CO_TRY(co_await x_context.znodes.get(std::string(controller::paths::kHistory)))));
+    x_listed_from = history ? history->floors.waiting_epoch : 0;
+    if (!stored || std::ssize(stored->partitions) >= kStoredPartitionsMax) {
+        x_listed_from = INT32_MAX;
+    }
     if (!stored) {
         log_error("backup",
                   "the znode {} cannot be read, so every log has to show that it has "
@@ -124,13 +130,12 @@ Job<> ShrunkLogs::store(std::set<archive::PartitionId> partitions) {
 }
 
 void ShrunkLogs::complete_from(const archive::Cut& state) {
-    if (!x_lacks_partitions) {
-        return;
-    }
     for (const auto& [id, topic] : state.topics) {
         for (std::int32_t index = 0; index < std::ssize(topic->partitions); ++index) {
-            x_losses.try_emplace({id, index}, Loss::possible);
-            x_stored.insert({id, index});
+            if (std::max(image_in(state, {id, index})->leader_epoch, 0) < x_listed_from) {
+                x_losses.try_emplace({id, index}, Loss::possible);
+                x_stored.insert({id, index});
+            }
         }
     }
 }

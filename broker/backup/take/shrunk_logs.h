@@ -15,7 +15,7 @@ class ShrunkLogs {
 
     // Reads which partitions were waiting under the former controller.
     Job<> load();
-    // If that list was full, unreadable or deleted, every partition of this state counts as a possible loss.
+    // The partitions of this state that the list may lack count as possible losses.
     void complete_from(const archive::Cut& state);
     // Takes the partitions that the draft of this state has kept or released.
     Job<> judge(Shared<archive::Cut> state, const archive::CutDraft& draft);
@@ -43,7 +43,9 @@ class ShrunkLogs {
     archive::Losses x_losses;
     archive::KeptBatches x_kept;
     std::set<archive::PartitionId> x_stored;  // those that the next controller would wait for
-    bool x_lacks_partitions = false;          // the stored list was full, unreadable or deleted
+    // The list says nothing about a partition that was last compared before this leader epoch: it was
+    // full, unreadable or deleted, or has gone back in time with the coordinators.
+    std::int32_t x_listed_from = 0;
 };
 
 }  // namespace millrace::broker::backup

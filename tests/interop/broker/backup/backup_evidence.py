@@ -465,6 +465,30 @@ def vanished_difference(rig):
     rig.checks.equal("with the right disk it goes on by itself", restored(rig, store, place), ["only-in-the-backup", "later"])
 
 
+def coordinators_from_before_a_wait(rig):
+    """No cut is written during the wait, so the bucket does not show that the coordinators have gone back."""
+    store, site, backups = begin(rig)
+    site.write(place := site.create("events"), "only-in-the-backup")
+    backups.await_cut()
+    site.stop()
+    shutil.rmtree(site.brokers[0].data / place)
+    shutil.copytree(data := site.folder / "coordinator/data", copy := rig.folder / "copy")
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss is noticed")
+    for value in "abc":
+        site.write(place, value)
+    site.trim(place, 2)
+    site.stop()
+    site.kill()
+    shutil.rmtree(data)
+    copy.rename(data)
+    for controller in "the next controller", "the one after it":
+        site.start()
+        rig.checks.equal(f"{controller} waits", await_round(backups), 1)
+        site.stop()
+    rig.checks.equal("a restore has the lost record", restored(rig, store, place), ["only-in-the-backup"])
+
+
 def mirrored(rig, *options, partitions=1, count=1, settings=None):
     """The last broker has the only replica, and the first one is the controller."""
     store, site, backups = begin(rig, count, ["min.insync.replicas=1"])
@@ -815,7 +839,7 @@ PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mis
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,
          lost_after_a_cut_of_the_tail, no_tail_left_to_set_aside, older_after_a_cut_of_the_tail, deleted_list_of_waits,
-         compacted_and_lost_after_a_cut_of_the_tail, emptied_by_an_order_beyond_the_cut]
+         compacted_and_lost_after_a_cut_of_the_tail, emptied_by_an_order_beyond_the_cut, coordinators_from_before_a_wait]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_evidence", PARTS, sys.argv[1], sys.argv[2:]))
