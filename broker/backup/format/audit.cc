@@ -259,6 +259,7 @@ Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
     }
     report.restorable =
         whole_cuts_after(x_cuts, std::max({x_first - 1, x_damaged_cut, x_vanished_cut}));
+    std::erase_if(report.restorable, [&](const auto& cut) { return is_void(cut, newest->header); });
     x_before = x_present;
     co_return report;
 }
