@@ -159,7 +159,8 @@ class BrokerLinks final : public LinkService {
         const auto record = value_or(x_mirrors.records(), at.topic, {});
         const auto* last =
             record == nullptr ? nullptr : find_value(record->truncations, at.partition.value());
-        return last != nullptr && epoch < last->next_epoch && last->offset < INT64_MAX - 1
+        return last != nullptr && epoch < last->next_epoch &&
+                       last->offset < mirror::Rewind::kNoOffset
                    ? std::optional(last->offset)
                    : std::nullopt;
     }

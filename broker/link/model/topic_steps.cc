@@ -167,7 +167,7 @@ bool apply_remedy(MirrorRecord& record, std::int32_t index, const mirror::Stop& 
         record.rewinds[index] = {.offset = std::max<std::int64_t>(stop.first, 0)};
         record.unconfirmed_cuts.insert(index);
     } else if (remedy == set_aside_tail && stop.cause == StopCause::epoch_went_back) {
-        record.rewinds[index] = {.offset = INT64_MAX - 1,
+        record.rewinds[index] = {.offset = mirror::Rewind::kNoOffset,
                                  .epoch = static_cast<std::int32_t>(stop.first)};
         record.unconfirmed_cuts.insert(index);
     } else if (remedy == skip_lost && stop.cause == StopCause::range_lost) {
@@ -195,7 +195,7 @@ NextRecord call_off_rewinds(MirrorRecord record, const TopicFacts& facts) {
             if (order) {
                 record.truncations.erase(partition.index);
             }
-            if (order && record.resumes == 0 && order.mapped().offset < INT64_MAX - 1) {
+            if (order && record.resumes == 0 && order.mapped().offset < mirror::Rewind::kNoOffset) {
                 record.stops[partition.index] = {StopCause::records_differ, order.mapped().offset};
             }
             is_changed = true;
@@ -247,7 +247,7 @@ NextRecord routine_step(const MirrorRecord& record, const TopicFacts& facts) {
         // No epoch tells an absent follower that a compacted log was emptied and filled again.
         for (const PartitionFacts& partition : facts.partitions) {
             const mirror::Rewind* cut = find_value(record.rewinds, partition.index);
-            if (facts.is_compacted && cut != nullptr && cut->offset < INT64_MAX - 1 &&
+            if (facts.is_compacted && cut != nullptr && cut->offset < mirror::Rewind::kNoOffset &&
                 partition.report->high_watermark < cut->offset) {
                 next.unconfirmed_cuts.insert(partition.index);
             }
@@ -400,7 +400,7 @@ MirrorRecord attached(MirrorRecord fresh, const TopicFacts& facts, const Attachm
         const bool cuts = sets_aside && (!is_mirror || found.common_end < found.own_end);
         fresh.rewinds[partition.index] =
             cuts ? mirror::Rewind{found.common_end, is_at_cut ? cut->epoch : -1}
-                 : mirror::Rewind{INT64_MAX - 1};
+                 : mirror::Rewind{mirror::Rewind::kNoOffset};
         if (cuts && found.common_end < found.own_end) {
             fresh.truncations[partition.index] = {found.common_end};
         }

@@ -53,6 +53,8 @@ struct Stop {
 
 // An order to change a log.
 struct Rewind {
+    static constexpr std::int64_t kNoOffset = INT64_MAX - 1;  // only the epoch limits the log
+
     std::int64_t offset = 0;
     std::int32_t epoch = -1;  // the log is cut where this epoch ends, if that is earlier
     bool restarts = false;    // all records are dropped, and the log begins at the offset
