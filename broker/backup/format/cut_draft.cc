@@ -151,6 +151,10 @@ void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, con
     // An upload that failed may have left the image without the records below its kept batch.
     led.is_guarded =
         (restored_end(image) > image.start_offset || led.kept) && (loss == nullptr || is_open);
+    if (led.is_guarded) {
+        led.guarded_end =
+            std::min(restored_end(image), led.kept ? led.kept->end_offset : INT64_MAX);
+    }
     led.needs_proof = led.is_guarded && (is_open || led.lacks_head || led.kept ||
                                          led.position.end_offset < restored_end(image));
     const bool begins_anew =
@@ -166,7 +170,7 @@ void CutDraft::add_led(Led led, const Image& image, const KnownTopic& known, con
     } else if (begins_anew) {
         move_to(led.image.emplace(), led.position);
     } else if (!is_current(image, led.position)) {
-        move_to(led.image.emplace(image), led.position);
+        begin_upload(led.image.emplace(image), led.position);
     }
     x_led.push_back(std::move(led));
 }
@@ -237,18 +241,13 @@ bool CutDraft::take_proof(Led& led, const UploadResult& result) {
     x_released.push_back({led.position.topic_id, led.position.index});
     led.needs_proof = false;
     led.is_guarded = !led.kept;
-    move_to(image, led.position);
+    begin_upload(image, led.position);
     return true;
 }
 
-// A partition with much to upload goes to the end, so that it does not keep the others waiting. One
-// that has just begun anew goes first, because only its first piece makes that beginning last.
+// A partition with much to upload goes to the end, so that it does not keep the others waiting.
 void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) {
     std::deque<std::size_t>& queue = x_queues.at(broker);
-    std::vector<std::size_t> begun_anew;
-    const auto queue_again = [&](std::size_t place) {
-        has_lost_all_pieces(x_led[place]) ? begun_anew.push_back(place) : queue.push_back(place);
-    };
     for (const UploadResult& result : results.first(std::min(results.size(), queue.size()))) {
         const std::size_t place = queue.front();
         queue.pop_front();
@@ -259,18 +258,17 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
             image.rewrite = {};
         } else if (led.needs_proof) {
             if (take_proof(led, result)) {
-                queue_again(place);
+                queue.push_back(place);
             }
         } else if (has_other_records(result) && led.is_guarded) {
             keep_stored(led, result.common_end);
         } else if (x_rewrites ? take_rewrite(image, result)
                               : take_upload(image, led.position, result)) {
-            queue_again(place);
+            queue.push_back(place);
         } else if (image.is_missed) {
             miss(led, "it was compacted beyond the cut before its upload");
         }
     }
-    queue.insert(queue.begin(), begun_anew.begin(), begun_anew.end());
 }
 
 void CutDraft::drop(std::int32_t broker, const std::string& cause) {
@@ -325,23 +323,11 @@ void CutDraft::leave_out(const kafka::Uuid& topic_id, const std::string& cause) 
     queue_uploads();
 }
 
-// Whether an upload has begun anew, and has no piece yet. An empty image would not show a loss of the disk.
-bool CutDraft::has_lost_all_pieces(const Led& led) const {
-    if (!led.image || !led.image->is_missed || !(led.is_guarded || led.kept)) {
-        return false;
-    }
-    const Image& before = stored(led);
-    return restored_end(*led.image) <= led.image->start_offset && before.tier.end_offset == 0 &&
-           restored_end(before) > led.image->start_offset;
-}
-
 const Cut& CutDraft::cut() {
     std::map<kafka::Uuid, Topic> changed;
-    std::set<PartitionId> restored;
     for (Led& led : x_led) {
-        if (has_lost_all_pieces(led)) {
-            led.image.emplace(stored(led)).is_missed = true;
-            restored.insert({led.position.topic_id, led.position.index});
+        if (led.image && restored_end(*led.image) < led.guarded_end) {
+            park_upload(*led.image, stored(led), led.position);
         }
         if (led.image && *led.image != stored(led)) {
             CHECK(!invariants(*led.image));
@@ -352,7 +338,6 @@ const Cut& CutDraft::cut() {
         }
         led.image.reset();
     }
-    std::erase_if(x_released, [&](const PartitionId& id) { return restored.contains(id); });
     for (auto& [id, topic] : changed) {
         x_cut.topics[id] = std::make_shared<const Topic>(std::move(topic));
     }

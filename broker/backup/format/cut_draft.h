@@ -102,7 +102,8 @@ class CutDraft {
         std::int32_t broker = -1;
         Position position;
         std::optional<Image> image = std::nullopt;  // while it may differ from that in the cut
-        bool is_guarded = false;  // the image has records, and no loss of them is accepted
+        bool is_guarded = false;       // the image has records, and no loss of them is accepted
+        std::int64_t guarded_end = 0;  // a new upload replaces the image when it has reached this
         bool needs_proof = false;
         bool is_mirror = false;
         bool lacks_head = false;  // it may have been copied again, from a later start
@@ -119,7 +120,6 @@ class CutDraft {
     Image& edit(Led& led);
     void miss(const Led& led, const std::string& cause);
     bool take_proof(Led& led, const UploadResult& result);
-    bool has_lost_all_pieces(const Led& led) const;
     void keep_stored(Led& led, std::int64_t common_end);
 
     Cut x_cut;

@@ -329,6 +329,41 @@ bool take_upload(Image& image, const Position& position, const UploadResult& res
     return image.uploaded_end < image.end_offset;
 }
 
+void park_upload(Image& image, Image former, const Position& position) {
+    const kafka::CutReader reader =
+        image.pieces.empty() ? kafka::CutReader{position.leader_epoch} : image.read_by;
+    if (image.tier.end_offset > 0 || reader.leader_epoch != position.leader_epoch) {
+        return;
+    }
+    if (position.end_offset >= former.uploaded_end) {
+        move_to(former, position);
+    }
+    former.is_missed = true;
+    former.rewrite = {.base_offset = image.start_offset,
+                      .end_offset = former.uploaded_end,
+                      .reached = image.uploaded_end,
+                      .is_whole_log = true,
+                      .is_shared = true,
+                      .read_by = reader,
+                      .horizon = image.horizon,
+                      .pieces = std::move(image.pieces)};
+    image = std::move(former);
+}
+
+void begin_upload(Image& image, const Position& position) {
+    if (image.rewrite.is_whole_log && image.rewrite.is_shared) {
+        kafka::CutRewrite parked = std::exchange(image.rewrite, {});
+        if (parked.read_by.leader_epoch == position.leader_epoch) {
+            begin_anew(image, parked.base_offset);
+            image.uploaded_end = parked.reached;
+            image.read_by = parked.read_by;
+            image.horizon = parked.horizon;
+            image.pieces = std::move(parked.pieces);
+        }
+    }
+    move_to(image, position);
+}
+
 std::optional<kafka::CutRewrite> due_rewrite(const Image& image, const Position& position,
                                              const RewriteClock& clock) {
     if (is_whole_log_due(image, position, clock)) {

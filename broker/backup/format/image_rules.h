@@ -38,6 +38,13 @@ UploadOrder next_proof(const Image& image, const Position& position,
 // Takes a result without a problem. Returns whether another order has to follow.
 bool take_upload(Image& image, const Position& position, const UploadResult& result);
 
+// An upload that has begun anew can take several rounds. The cuts keep the former image meanwhile,
+// because only that one can show a loss of the disk, and the new pieces wait in its rewrite.
+// An upload that could not be continued from there stays as it is.
+void park_upload(Image& image, Image former, const Position& position);
+// Like move_to, but it first takes up a parked upload, if that was read in the same leader epoch.
+void begin_upload(Image& image, const Position& position);
+
 struct RewriteClock {
     std::int64_t now_ms = 0;
     std::int64_t retention_ms = 0;

@@ -101,13 +101,14 @@ struct TenRecords {
 
     bool is_compacted = false;
     KnownTopic known{id, "t", 1, 1, {2}, {5}};
+    std::int32_t epoch = 5;
     std::int64_t start = 0;
     KeptBatches kept;
 
     CutDraft draft(std::int64_t end, const Losses& losses = {}) const {
         Reports reports;
         reports.emplace(2, std::vector{Position{.topic_id = id,
-                                                .leader_epoch = 5,
+                                                .leader_epoch = epoch,
                                                 .start_offset = start,
                                                 .end_offset = end,
                                                 .is_compacted = is_compacted}});
@@ -177,24 +178,61 @@ TEST_CASE_METHOD(TenRecords,
     REQUIRE(next.busy_brokers().size() == next.released().size());
 }
 
-TEST_CASE_METHOD(TenRecords, "An image that is uploaded again stays until its first new piece") {
-    is_compacted = true;
-    CutDraft next = draft(20, {{{id, 0}, Loss::possible}});
-    next.take(2, std::vector{UploadResult{.common_end = 10}});
-    next.take(2, std::vector{UploadResult{.has_gaps = true, .read_by = {.leader_epoch = 5}}});
-    REQUIRE(next.orders_for(2, 1).at(0).from == 0);
-    next.drop(2, "its disk has failed");
-    image.is_missed = true;
-    REQUIRE(*next.cut().topics.at(id)->partitions[0] == image);
-    REQUIRE(next.released().empty());
+// A new leader has found gaps, and has uploaded the log again up to `reached` when the round ends.
+struct BegunAnew : TenRecords {
+    static UploadResult upload(std::int64_t from, std::int64_t to) {
+        return {.reached = to,
+                .has_gaps = true,
+                .read_by = {.leader_epoch = 5},
+                .pieces = {{.base_offset = from, .end_offset = to, .size = 2}}};
+    }
+    const Image& end_round(CutDraft& next) {
+        next.drop(2, "its upload is still under way");
+        before = next.cut();
+        return *before.topics.at(id)->partitions[0];
+    }
+    void begin(std::int64_t reached) {
+        is_compacted = true;
+        CutDraft next = draft(20);
+        next.take(2, std::vector{upload(10, 20)});
+        if (reached > 0) {
+            next.take(2, std::vector{upload(0, reached)});
+        }
+        REQUIRE(end_round(next).pieces == image.pieces);
+    }
+};
+
+TEST_CASE_METHOD(BegunAnew, "An image stays until its new upload has reached its end") {
+    const std::int64_t reached = GENERATE(0, 4);
+    begin(reached);
+    CutDraft second = draft(20);
+    REQUIRE(second.orders_for(2, 1).at(0).from == reached);
+    second.take(2, std::vector{upload(reached, 9)});
+    REQUIRE(end_round(second).pieces == image.pieces);
+    CutDraft third = draft(20);
+    third.take(2, std::vector{upload(9, 10)});
+    const Image& replaced = end_round(third);
+    REQUIRE(replaced.pieces.size() == (reached > 0 ? 3U : 2U));
+    REQUIRE(replaced.rewrite == kafka::CutRewrite());
 }
 
-TEST_CASE_METHOD(TenRecords, "An upload that has begun anew has the next turn") {
-    Reports reports;
-    reports.emplace(2, std::vector{Position{id, 0, 5, 0, 20}, Position{id, 1, 5, 0, 20}});
-    CutDraft next(before, {{id, "t", 1, 2, {2, 2}, {5, 5}}}, reports);
-    next.take(2, std::vector{UploadResult{.has_gaps = true, .read_by = {.leader_epoch = 5}}});
-    REQUIRE(next.orders_for(2, 1).at(0).index == 0);
+TEST_CASE_METHOD(BegunAnew, "A disk that has only the part uploaded again is noticed") {
+    begin(4);
+    epoch = 6;
+    CutDraft next = draft(GENERATE(4, 30));
+    REQUIRE(next.orders_for(2, 1).at(0).from == 10);
+    next.take(2, std::vector{UploadResult{.is_diverged = true, .common_end = 4}});
+    REQUIRE(next.shrunk().size() == 1);
+    REQUIRE(end_round(next).pieces == image.pieces);
+}
+
+TEST_CASE_METHOD(BegunAnew, "The start of an image moves while its new upload fails") {
+    begin(0);
+    start = GENERATE(3, 10);
+    CutDraft next = draft(20);
+    const Image& moved = end_round(next);
+    REQUIRE(moved.start_offset == start);
+    REQUIRE(moved.pieces.empty() == (start == 10));
 }
 
 TEST_CASE_METHOD(TenRecords, "A waiting partition goes on only when its log has the last record") {
