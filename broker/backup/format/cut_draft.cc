@@ -253,6 +253,9 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         queue.pop_front();
         Led& led = x_led[place];
         Image& image = edit(led);
+        if (result.is_diverged && !has_other_records(result)) {
+            led.guarded_end = 0;  // a cut with the former image could not be restored
+        }
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};
@@ -327,7 +330,11 @@ const Cut& CutDraft::cut() {
     std::map<kafka::Uuid, Topic> changed;
     for (Led& led : x_led) {
         if (led.image && restored_end(*led.image) < led.guarded_end) {
-            park_upload(*led.image, stored(led), led.position);
+            // Elections before the comparison explain no later loss, but an order to a link
+            // has to count until the records that it has dropped are gone from the image.
+            Image former = stored(led);
+            former.leader_epoch = led.kept ? former.leader_epoch : led.image->leader_epoch;
+            park_upload(*led.image, std::move(former), led.position);
         }
         if (led.image && *led.image != stored(led)) {
             CHECK(!invariants(*led.image));

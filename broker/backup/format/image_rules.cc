@@ -308,11 +308,11 @@ bool take_upload(Image& image, const Position& position, const UploadResult& res
         take_divergence(image, position, result);
         return true;
     }
+    image.leader_epoch = position.leader_epoch;
     if (has_records(image) && is_mixed(image.read_by, image.uploaded_end, result)) {
         begin_anew(image, image.start_offset);
         return true;
     }
-    image.leader_epoch = position.leader_epoch;
     image.read_by =
         has_records(image) ? common_reader(image.read_by, result.read_by) : result.read_by;
     if (result.has_tier && result.tier.end_offset >= image.tier.end_offset) {

@@ -198,7 +198,9 @@ struct BegunAnew : TenRecords {
         if (reached > 0) {
             next.take(2, std::vector{upload(0, reached)});
         }
-        REQUIRE(end_round(next).pieces == image.pieces);
+        const Image& parked = end_round(next);
+        REQUIRE(parked.pieces == image.pieces);
+        REQUIRE(parked.leader_epoch == 5);
     }
 };
 
@@ -277,6 +279,7 @@ TEST_CASE_METHOD(TenRecords, "A loss in tiered storage is mended from the log de
     next.take(2, std::vector{UploadResult{.is_diverged = true, .has_tier = true}});
     REQUIRE(next.shrunk().empty());
     REQUIRE(next.orders_for(2, 1).at(0).from == 0);
+    REQUIRE(next.cut().topics.at(id)->partitions[0]->uploaded_end == 0);
 }
 
 }  // namespace evidence_test
