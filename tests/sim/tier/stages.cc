@@ -326,6 +326,19 @@ Status delete_topic(TieredCluster& cluster) {
     return {};
 }
 
+// The level stays while a topic has objects, and the answer says so.
+Status check_leftovers_are_named(TieredCluster& cluster) {
+    return cluster.eventually("the leftovers are named", [&]() -> Status {
+        if (TRY(cluster.tier_admin.znodes()).empty()) {
+            return {};
+        }
+        const Status lowered = cluster.tier_admin.lower_level();
+        const std::string answer = lowered ? "the level is lowered" : lowered.error().message;
+        return answer.contains("still has objects in the bucket") ? Status{}
+                                                                  : fail(Errc::conflict, answer);
+    });
+}
+
 Status switch_off(TieredCluster& cluster) {
     Random& random = cluster.world.random();
     if (cluster.tier_admin.lower_level()) {
@@ -360,6 +373,7 @@ Status switch_off(TieredCluster& cluster) {
     cluster.site.workload().is_writing = false;
     if (away != 0) {
         cluster.world.run_for(cluster.delete_delay() + 10s);
+        TRY(check_leftovers_are_named(cluster));
     }
     TRY(cluster.heal());
     TRY(cluster.eventually(
