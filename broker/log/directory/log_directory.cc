@@ -13,6 +13,7 @@
 #include "lib/base/log.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/runtime/count_down.h"
+#include "lib/runtime/file_origins.h"
 #include "lib/runtime/parallel_for.h"
 
 namespace millrace::broker::log {
@@ -130,6 +131,10 @@ Status LogDirectory::State::close_logs() {
     }
     if (options().acknowledges_unsynced) {
         TRY(set_unsynced_mark(*this, false));
+    }
+    // The next start examines each folder that is not older than the marker.
+    if (auto* const origins = dynamic_cast<runtime::FileOrigins*>(&runtime().files)) {
+        origins->pass_clock_tick();
     }
     TRY(runtime().files.replace_file(path_of(kCleanShutdownFile), as_bytes(clean_shutdown_text())));
     release_lock();

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <utility>
 
@@ -461,6 +462,14 @@ class PosixFileSystem final : public FileSystem,
                (info.stx_mask & STATX_BTIME) != 0 &&
                std::pair(info.stx_btime.tv_sec, info.stx_btime.tv_nsec) >
                    std::pair(info.stx_mtime.tv_sec, info.stx_mtime.tv_nsec);
+    }
+
+    // Linux takes file times from its coarse clock, and a listing gives them in milliseconds.
+    void pass_clock_tick() override {
+        timespec pause{};
+        CHECK(::clock_getres(CLOCK_REALTIME_COARSE, &pause) == 0);
+        pause.tv_nsec = 2 * pause.tv_nsec + 1'000'000;
+        (void)retry_interrupted([&] { return ::nanosleep(&pause, &pause); });
     }
 
     std::unique_ptr<File> take_large_file(const std::string& path,

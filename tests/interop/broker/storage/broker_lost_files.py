@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import unittest
+import unittest.mock
 
 from harness.cli_runs import BIN, run
 from harness.kafka_servers import require
@@ -80,6 +81,18 @@ class LostFiles(unittest.TestCase):
             path.unlink()
         self.restart()
         self.check_repairs(1, VALUES)
+
+    @unittest.skipUnless(os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 1 << 30, "/dev/shm is too small")
+    def test_a_clean_stop_is_later_than_the_last_change(self):
+        """Otherwise the next start could not skip its search for lost files. The syncs take no time in memory."""
+        self.enterContext(unittest.mock.patch("tempfile.tempdir", "/dev/shm"))
+        self.begin([1])
+        for _ in range(5):
+            self.restart()
+            self.write(["later"])
+            self.harmed.stop()
+            folder, marker = ((self.harmed.data / name).stat().st_mtime_ns // 10**6 for name in ("t-0", ".kafka_cleanshutdown"))
+            self.assertLess(folder, marker)
 
     def test_all_old_files(self):
         self.begin()
