@@ -466,10 +466,17 @@ class PosixFileSystem final : public FileSystem,
 
     // Linux takes file times from its coarse clock, and a listing gives them in milliseconds.
     void pass_clock_tick() override {
-        timespec pause{};
-        CHECK(::clock_getres(CLOCK_REALTIME_COARSE, &pause) == 0);
-        pause.tv_nsec = 2 * pause.tv_nsec + 1'000'000;
-        (void)retry_interrupted([&] { return ::nanosleep(&pause, &pause); });
+        constexpr int kPausesMax = 100;  // the clock may have been set back
+        constexpr timespec kPause{.tv_sec = 0, .tv_nsec = 1'000'000};
+        const auto millis = [](clockid_t clock) {
+            timespec now{};
+            CHECK(::clock_gettime(clock, &now) == 0);
+            return std::pair(now.tv_sec, now.tv_nsec / 1'000'000);
+        };
+        const auto began = millis(CLOCK_REALTIME);
+        for (int i = 0; i < kPausesMax && millis(CLOCK_REALTIME_COARSE) <= began; ++i) {
+            (void)::nanosleep(&kPause, nullptr);
+        }
     }
 
     std::unique_ptr<File> take_large_file(const std::string& path,
