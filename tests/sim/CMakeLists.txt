@@ -137,6 +137,8 @@ add_test(NAME sim/estate_start_inside_batch COMMAND sim_test --estate commands -
 add_test(NAME sim/estate_follower_inside_batch COMMAND sim_test --estate commands --accidents all --seed 132079669259)
 # In this seed a mirror is cut at its start, between the deleted records of a transaction and their marker.
 add_test(NAME sim/estate_cut_before_marker COMMAND sim_test --estate commands --accidents all --seed 875134413035)
+# In this seed the clocks go back a year between a check and a status.
+add_test(NAME sim/bucket_year_back COMMAND sim_test --backup accidents --seed 126538919936)
 # In this seed the window begins among partial cuts.
 add_test(NAME sim/bucket_window_in_gap COMMAND sim_test --backup accidents --seed 665000341)
 # In this seed lost records are deleted between the instant of a cut and its upload.

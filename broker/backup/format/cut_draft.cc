@@ -254,7 +254,7 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         Led& led = x_led[place];
         Image& image = edit(led);
         if (result.is_diverged && !has_other_records(result)) {
-            led.guarded_end = 0;  // a cut with the former image could not be restored
+            led.guarded_end = 0;  // the former image would make every later cut a damaged one
         }
         if (!result.problem.empty()) {
             miss(led, result.problem);

@@ -236,7 +236,8 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
     out.read_period_ms = out.check_period_ms * static_cast<std::int64_t>(1 + 2 * further_checks);
     out.lacks_former_key = x_lacks_key;
     out.bucket_rules = x_backup.store().store().observed().rules.all();
-    if (!x_restorable.empty()) {
+    // If the clock has gone back before all checked cuts, a restore finds none of them by its time.
+    if (!x_restorable.empty() && x_restorable.front().time_ms <= out.whole_at_ms) {
         // The cuts before the last one at the start of the window may be deleted before the next check.
         const auto now = x_context.broker.loop().expiry_now(out.retention_ms);
         const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
