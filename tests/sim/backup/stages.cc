@@ -207,8 +207,14 @@ Status restore_topics(Restores& restores, Cluster& origin) {
     TRY(work_with_late_topic(origin));
     const Command latest = command_of(BackupAction::restore);
     const Place late{link::kLate, 0};
-    const std::int64_t end =
-        TRY(restores.restore_topic(origin, link::kLate, latest)).logs[late].cut_end;
+    auto restored = restores.restore_topic(origin, link::kLate, latest);
+    // All cuts that the deletion has waited for may have missed a partition of the transactions.
+    if (!restored && restored.error().message.contains("--allow-partial takes the last of them")) {
+        Command advised = latest;
+        advised.allows_partial = true;
+        restored = restores.restore_topic(origin, link::kLate, advised);
+    }
+    const std::int64_t end = TRY(std::move(restored)).logs[late].cut_end;
     if (end != origin.history.partitions().at(late).lines.back().end()) {
         return fail(Errc::conflict, fmt::format("the deleted topic comes back only up to {}", end));
     }
