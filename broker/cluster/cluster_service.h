@@ -39,6 +39,9 @@ class ClusterService : public api::Cluster {
     }
 
     bool is_controller() const override { return x_controller.core().is_active(); }
+    std::int32_t restored_epoch() const override {
+        return x_controller.core().state().floors.waiting_epoch;
+    }
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions options,
                        api::TopicOutcomes then) override {
         x_topics.create_topics(std::move(topics), std::move(options), std::move(then));

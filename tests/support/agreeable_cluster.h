@@ -24,6 +24,7 @@ class AgreeableCluster final : public api::Cluster {
     std::vector<std::function<void()>> late;
 
     bool is_controller() const override { return true; }
+    std::int32_t restored_epoch() const override { return 0; }
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions,
                        api::TopicOutcomes then) override {
         std::vector<api::TopicOutcome> outcomes;

@@ -89,6 +89,9 @@ class Cluster {
 
     // Whether this broker is the controller now.
     virtual bool is_controller() const = 0;
+    // Leader epochs below this are from before the last restore of the coordinators. It is 0 without
+    // such a restore, and only the controller knows it.
+    virtual std::int32_t restored_epoch() const = 0;
     virtual void create_topics(std::vector<controller::TopicSpec> topics, CreateOptions options,
                                TopicOutcomes then) = 0;
     virtual void add_partitions(std::vector<controller::MorePartitions> topics,

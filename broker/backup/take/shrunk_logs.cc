@@ -7,7 +7,6 @@
 
 #include "broker/api/call/links.h"
 #include "broker/backup/format/image_reader.h"
-#include "broker/metadata/history_records.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/metadata/zk_records.h"
 #include "broker/settings/topic_values.h"
@@ -90,12 +89,8 @@ Job<> ShrunkLogs::load() {
     const Znodes::Node parent =
         CO_TRY(co_await x_context.znodes.get(std::string(controller::paths::kBackup)));
     const auto stored = list_in(node, parent);
-    const auto history = controller::decode_history(
-        data_of(CO_TRY(co_await x_context.znodes.get(std::string(controller::paths::kHistory)))));
-    x_listed_from = history ? history->floors.waiting_epoch : 0;
-    if (!stored || std::ssize(stored->partitions) >= kStoredPartitionsMax) {
-        x_listed_from = INT32_MAX;
-    }
+    const bool is_complete = stored && std::ssize(stored->partitions) < kStoredPartitionsMax;
+    x_listed_from = is_complete ? x_context.services.cluster.restored_epoch() : INT32_MAX;
     if (!stored) {
         log_error("backup",
                   "the znode {} cannot be read, so every log has to show that it has "
