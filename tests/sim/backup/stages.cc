@@ -77,7 +77,8 @@ Status lose_and_restore(Restores& restores, Cluster& origin) {
 }
 
 // The late topic lives while the faults last.
-Status work_with_late_topic(Cluster& cluster) {
+// Returns the time that the deletion has taken.
+Result<Duration> work_with_late_topic(Cluster& cluster) {
     TRY(create_late_topic(cluster));
     TRY(work_under_faults(cluster));
     TRY(cluster.write({link::kLate, 0}, {"last", std::string(kLateValue)}));
@@ -86,7 +87,9 @@ Status work_with_late_topic(Cluster& cluster) {
     if (broker != cluster.admin.controller().value_or(broker)) {
         cluster.world.pause(cluster.site.broker(broker), 2'200ms);
     }
-    return delete_late_topic(cluster);
+    const Instant began = cluster.world.now();
+    TRY(delete_late_topic(cluster));
+    return cluster.world.now() - began;
 }
 
 Result<std::vector<Cut>> whole_cuts(Cluster& asked, const Cluster& origin) {
@@ -204,12 +207,13 @@ Status restore_topics(Restores& restores, Cluster& origin) {
     Random& random = origin.world.random();
     TRY(origin.await_backup());
     const std::int64_t first = TRY(whole_cuts(origin, origin)).back().number;
-    TRY(work_with_late_topic(origin));
+    const bool has_waited_in_full = TRY(work_with_late_topic(origin)) >= 5s;
     const Command latest = command_of(BackupAction::restore);
     const Place late{link::kLate, 0};
     auto restored = restores.restore_topic(origin, link::kLate, latest);
     // All cuts that the deletion has waited for may have missed a partition of the transactions.
-    if (!restored && restored.error().message.contains("--allow-partial takes the last of them")) {
+    if (!restored && has_waited_in_full &&
+        restored.error().message.contains("--allow-partial takes the last of them")) {
         Command advised = latest;
         advised.allows_partial = true;
         restored = restores.restore_topic(origin, link::kLate, advised);
