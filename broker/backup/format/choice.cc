@@ -46,6 +46,16 @@ Result<std::vector<CutName>> cuts_up_to(CutNames cuts, std::int64_t time_ms, std
     return fitting;
 }
 
+// The last cut before the window's start is kept. That may be a partial one, which is not among these.
+std::int64_t first_kept_time(CutNames whole, std::int64_t start_ms) {
+    const auto inside =
+        std::ranges::upper_bound(whole.begin() + 1, whole.end(), start_ms, {}, &CutName::time_ms);
+    const CutName& before = *std::prev(inside);
+    const bool may_be_gone =
+        before.time_ms < start_ms && inside != whole.end() && inside->number > before.number + 1;
+    return may_be_gone ? inside->time_ms : before.time_ms;
+}
+
 }  // namespace
 
 std::optional<CutName> last_whole(CutNames cuts, std::int64_t below_number) {
@@ -91,6 +101,19 @@ Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted) {
                             wanted.number >= 0 ? fmt::format("cut {}", wanted.number)
                                                : "the time " + exact_time(wanted.time_ms),
                             window_of(cuts)));
+}
+
+std::optional<std::int64_t> restorable_start(CutNames checked, const CutName& newest_whole,
+                                             std::int64_t start_ms, std::int64_t until_ms) {
+    if (checked.empty() || checked.front().time_ms > until_ms) {
+        return std::nullopt;
+    }
+    // The cuts before the last one at the start of the window may be deleted before the next check.
+    const bool has_outrun =
+        newest_whole.number > checked.back().number && checked.back().time_ms < start_ms;
+    const std::int64_t from =
+        has_outrun ? newest_whole.time_ms : first_kept_time(checked, start_ms);
+    return from <= until_ms ? std::optional(from) : std::nullopt;
 }
 
 bool has_more(const Cut& later, const Cut& earlier, const kafka::Uuid& topic_id) {

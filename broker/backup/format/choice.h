@@ -40,6 +40,12 @@ struct WantedCut {
 Result<CutName> choose_cut(CutNames cuts, const WantedCut& wanted);
 std::optional<CutName> last_whole(CutNames cuts, std::int64_t below_number = INT64_MAX);
 
+// The first time that can be restored, given the whole cuts that a check has passed, and the start
+// of the window (-1 while nothing expires). It is empty without such cuts, and if the clock has
+// gone back so far that this time would follow until_ms.
+std::optional<std::int64_t> restorable_start(CutNames checked, const CutName& newest_whole,
+                                             std::int64_t start_ms, std::int64_t until_ms);
+
 // Whether the later cut has seen a partition or a record that the earlier one lacks. With an id
 // other than zero, only that topic counts.
 bool has_more(const Cut& later, const Cut& earlier, const kafka::Uuid& topic_id);

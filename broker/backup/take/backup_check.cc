@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "broker/backup/format/choice.h"
+
 #include "lib/base/limited_log.h"
 
 namespace millrace::broker::backup {
@@ -46,16 +48,6 @@ std::string purge_problem(const ControlContext& context, const archive::Backup& 
         }
     }
     return "";
-}
-
-// The last cut before the window's start is kept. That may be a partial one, which is not among these.
-std::int64_t first_kept_time(const std::vector<archive::CutName>& whole, std::int64_t start_ms) {
-    const auto inside = std::ranges::upper_bound(whole.begin() + 1, whole.end(), start_ms, {},
-                                                 &archive::CutName::time_ms);
-    const archive::CutName& before = *std::prev(inside);
-    const bool may_be_gone =
-        before.time_ms < start_ms && inside != whole.end() && inside->number > before.number + 1;
-    return may_be_gone ? inside->time_ms : before.time_ms;
 }
 
 }  // namespace
@@ -236,23 +228,22 @@ void BackupCheck::describe(kafka::DescribeBackupResponse& out) const {
     out.read_period_ms = out.check_period_ms * static_cast<std::int64_t>(1 + 2 * further_checks);
     out.lacks_former_key = x_lacks_key;
     out.bucket_rules = x_backup.store().store().observed().rules.all();
-    // If the clock has gone back before all checked cuts, a restore finds none of them by its time.
-    if (!x_restorable.empty() && x_restorable.front().time_ms <= out.whole_at_ms) {
-        // The cuts before the last one at the start of the window may be deleted before the next check.
-        const auto now = x_context.broker.loop().expiry_now(out.retention_ms);
-        const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
-        const std::int64_t start_ms = is_held ? -1 : now->millis - out.retention_ms;
-        const bool has_outrun = !is_held &&
-                                out.last_whole_cut.number > x_restorable.back().number &&
-                                x_restorable.back().time_ms < now->millis - out.retention_ms;
-        out.restorable_from_ms =
-            has_outrun ? out.last_whole_cut.time_ms : first_kept_time(x_restorable, start_ms);
+    const auto now = x_context.broker.loop().expiry_now(out.retention_ms);
+    const bool is_held = !now || x_context.services.config.values().cleaner.is_held;
+    if (const auto from = archive::restorable_start(
+            x_restorable, x_chain.last_whole().value_or(archive::CutName()),
+            is_held ? -1 : now->millis - out.retention_ms, out.whole_at_ms)) {
+        out.restorable_from_ms = *from;
         out.restorable_until_ms = out.whole_at_ms;
         for (const auto& gap : x_chain.last()->header.gaps) {
             if (gap.to_ms > out.restorable_from_ms && gap.from_ms < out.restorable_until_ms) {
                 out.gaps.push_back({gap.from_ms, gap.to_ms});
             }
         }
+    } else if (!x_restorable.empty() && out.whole_at_ms >= 0) {
+        out.warnings.emplace_back(
+            "the clock has gone back before the checked cuts, so no time is known to be "
+            "restorable. Restore without a time, or with --cut");
     }
     if (!x_window_loss.empty()) {
         out.warnings.push_back(x_window_loss);

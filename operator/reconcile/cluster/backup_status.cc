@@ -78,7 +78,8 @@ std::optional<api::Condition> unverified_backup(const BackupCase& at,
         return not_backed_up("BackupUnverified", at.view->problem);
     }
     if (status.restorable_until.empty()) {
-        return not_backed_up("BackupStarting", "the controller has not verified the backup yet");
+        return not_backed_up("BackupStarting",
+                             "the controller has verified no restorable time yet");
     }
     return std::nullopt;
 }

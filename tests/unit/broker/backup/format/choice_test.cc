@@ -59,6 +59,19 @@ TEST_CASE("A cut from a clock that was far ahead does not hide the later ones") 
     REQUIRE(choose_cut(cuts, {.time_ms = 150})->number == 1);
 }
 
+TEST_CASE("The restorable time begins at a cut that is kept, and never after its end") {
+    auto checked = cuts_at({100, 200, 500});
+    checked[2].number = 9;  // partial cuts precede it
+    const CutName newest{10, 600, true};
+    REQUIRE(restorable_start(checked, newest, -1, 600) == 100);
+    REQUIRE(restorable_start(checked, newest, 150, 600) == 100);
+    REQUIRE(restorable_start(checked, newest, 300, 600) == 500);
+    REQUIRE(restorable_start(checked, newest, 550, 600) == 600);
+    REQUIRE(!restorable_start({}, newest, -1, 600));
+    REQUIRE(!restorable_start(checked, {10, 50, true}, -1, 50));
+    REQUIRE(!restorable_start(checked, {10, 400, true}, 300, 400));
+}
+
 TEST_CASE("A later cut has more if it has a further record, partition or topic") {
     const Cut cut = cut_with_ends({3, 5});
     REQUIRE(!has_more(cut_with_ends({3, 5}), cut, {}));
