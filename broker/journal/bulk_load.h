@@ -11,12 +11,14 @@ namespace millrace::broker::journal {
 
 class BulkLoad {
  public:
-    // Counts an append of full batches. `logs` wait with such batches now, and with `is_queued`
-    // this one has more than one of them.
-    void add(std::size_t logs, bool is_queued);
+    // Counts an append of full batches, while so many logs wait with such batches. It speaks for a
+    // bypass if `cheap_bytes` have arrived since the log's last durable write has ended.
+    void add(std::size_t bytes, std::size_t logs, std::size_t cheap_bytes);
+    void note_durable_write() { x_bytes = 0; }
     bool bypasses() const { return x_bypasses; }
 
  private:
+    std::size_t x_bytes = 0;
     int x_score = 0;
     bool x_bypasses = false;
 };

@@ -14,6 +14,8 @@ constexpr Duration kRoomPause = 50ms;
 constexpr std::uint64_t kBypassBytes = 64 << 10;
 // A batch counts as full from this part of that limit on.
 constexpr std::size_t kFullBatchParts = 8;
+// A sync of this much writes at most 1.4 bytes for each byte. Three batches of 16 KiB reach it.
+constexpr std::uint64_t kCheapSyncBytes = 40 << 10;
 constexpr Duration kTick = 100ms;
 // A journal that lasts this long between two syncs of a log is large enough.
 constexpr Duration kCheckpointInterval = 30s;
@@ -53,6 +55,7 @@ Journal::Journal(runtime::Runtime& runtime, std::string directory, const Options
               [this](const Status& status) { status ? schedule() : go_offline(status.error()); }),
       x_activation(options.activation),
       x_bypass_bytes(std::min(kBypassBytes, x_space.smallest_file_bytes() / 4)),
+      x_cheap_sync_bytes(x_bypass_bytes * kCheapSyncBytes / kBypassBytes),
       x_staged_bytes_max(options.staged_bytes_max) {}
 
 bool Journal::takes_appends() const {
@@ -75,9 +78,10 @@ void Journal::appended(const LogPtr& log, const Stretch& stretch, std::vector<Sh
                        std::size_t batches) {
     bool may_stage = takes_appends() && x_staged_bytes < x_staged_bytes_max;
     if (total_size(pieces) * kFullBatchParts >= batches * x_bypass_bytes) {
-        const bool was_waiting = std::exchange(log->x_bulk_end, stretch.end_offset).has_value();
-        x_bulk_logs += was_waiting ? 0 : 1;
-        log->x_bulk.add(x_bulk_logs, was_waiting || batches > 1);
+        x_bulk_logs += std::exchange(log->x_bulk_end, stretch.end_offset) ? 0 : 1;
+        // Two larger batches are no queue, so each counts for at most a quarter of the limit.
+        log->x_bulk.add(std::min<std::size_t>(total_size(pieces), batches * x_bypass_bytes / 4),
+                        x_bulk_logs, x_cheap_sync_bytes);
         may_stage &= !log->x_bulk.bypasses();
     }
     log->x_member.append(stretch, std::move(pieces), may_stage ? x_bypass_bytes : 0);
@@ -91,10 +95,11 @@ bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
 
 bool Journal::expects_more(const Log& log) const {
     return log.x_bulk_end && log.x_bulk.bypasses() &&
-           log.x_member.bytes_since_sync() < x_bypass_bytes;
+           log.x_member.bytes_since_sync() < x_cheap_sync_bytes;
 }
 
 void Journal::end_bulk(Log& log, std::int64_t durable_end) {
+    log.x_bulk.note_durable_write();
     if (log.x_bulk_end && *log.x_bulk_end <= durable_end) {
         log.x_bulk_end.reset();
         --x_bulk_logs;

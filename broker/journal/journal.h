@@ -126,6 +126,7 @@ class Journal {
     FileSet x_files;
     Activation x_activation;
     std::size_t x_bypass_bytes;
+    std::size_t x_cheap_sync_bytes;
     std::size_t x_staged_bytes_max;
 
     std::deque<LogPtr> x_waiting;  // each log at most once

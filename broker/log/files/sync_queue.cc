@@ -8,14 +8,6 @@ namespace {
 // expectation falls to zero within this many times as long, so that a slow volume is tried again.
 constexpr int kPauseFactor = 20;
 constexpr int kAverageOver = 8;
-// So many of the logs that give way start together, and share a commit of the file system.
-constexpr std::size_t kSyncsTogether = 4;
-
-void end_giving_way(const std::weak_ptr<runtime::Task>& log) {
-    if (const auto go = log.lock()) {
-        (*go)();
-    }
-}
 
 Status write_temporary(runtime::FileSystem& files, const SyncWork& work) {
     return work.queue->in_folder([&](const std::string& folder) -> Status {
@@ -139,20 +131,6 @@ void SyncQueue::submit(Request request) {
     }
 }
 
-bool SyncQueue::has_work() const {
-    return x_free_lanes.size() < kLanes || x_waiting.size() >= kSyncsTogether;
-}
-
-std::shared_ptr<void> SyncQueue::give_way(Duration patience, runtime::Task go) {
-    if (!has_work()) {
-        return nullptr;
-    }
-    auto place = std::make_shared<runtime::Task>(std::move(go));
-    std::erase_if(x_giving_way, [](const auto& log) { return log.expired(); });
-    x_loop.run_after(patience, std::bind_front(end_giving_way, x_giving_way.emplace_back(place)));
-    return place;
-}
-
 void SyncQueue::when_idle(runtime::Task then) {
     x_on_idle = std::move(then);
     pump();
@@ -164,9 +142,6 @@ bool SyncQueue::prefers_volume(std::size_t logs) const {
 }
 
 void SyncQueue::pump() {
-    for (; !x_giving_way.empty() && !has_work(); x_giving_way.pop_front()) {
-        end_giving_way(x_giving_way.front());
-    }
     if (x_waiting.empty() && x_free_lanes.size() == kLanes && x_on_idle) {
         std::exchange(x_on_idle, nullptr)();
         return;

@@ -57,10 +57,6 @@ class SyncQueue : public SharedOwner {
     // The requests of one turn start together at its end. Each log has at most one request here,
     // which bounds the queue.
     void submit(Request request);
-    // For a log whose sync becomes cheaper with its next appends. Returns null if the disk has no
-    // other work. Otherwise it calls `go` when that changes, and at the latest after `patience`,
-    // unless the result has been dropped.
-    std::shared_ptr<void> give_way(Duration patience, runtime::Task go);
     // Calls then as soon as nothing runs or waits, which may be at once. One caller at a time.
     void when_idle(runtime::Task then);
     // Whether so many logs are better served by one sync of the volume.
@@ -68,7 +64,6 @@ class SyncQueue : public SharedOwner {
 
  private:
     struct Batch;
-    bool has_work() const;
     void pump();
     void start(bool by_volume);
     void finish(const Batch& batch);
@@ -80,7 +75,6 @@ class SyncQueue : public SharedOwner {
     runtime::RecentLatency* x_times;
     std::vector<runtime::DiskLane> x_free_lanes;
     std::deque<Request> x_waiting;
-    std::deque<std::weak_ptr<runtime::Task>> x_giving_way;
     bool x_is_pump_scheduled = false;
     bool x_volume_is_syncing = false;
     Status x_volume_status;  // a failure stays: the kernel reports it only once

@@ -21,7 +21,9 @@ constexpr std::int64_t kDescriptorPauseMaxMs = 100;
 // sendfile saves the copy.
 constexpr std::size_t kReadableUnwrittenBytesMax = 48 << 10;
 constexpr Duration kUnreadTime = 600s;
-constexpr Duration kGiveWayTimeMax = 50ms;
+// A sync waits for further batches for at most this many times the duration of the last one.
+constexpr int kBatchesWaitSyncs = 3;
+constexpr Duration kBatchesWaitMax = 50ms;
 constexpr std::uint64_t kWriteBackBytes = 8 << 20;
 // The writes of a journal wait behind each burst.
 constexpr std::uint64_t kJournaledWriteBackBytes = 512 << 10;
@@ -164,22 +166,22 @@ bool Durability::can_submit() const {
 
 // The log's own last sync bounds the wait, however slow those of other logs are. A follower would
 // wait in vain, because its fetcher waits for the sync.
-bool Durability::gives_way() {
+bool Durability::awaits_batches() {
     if (x_is_following || !x_journal.expects_more()) {
-        x_giving_way.reset();
-    } else if (!x_giving_way) {
-        x_giving_way =
-            x_home.context().syncs.give_way(std::min(x_last_sync_time, kGiveWayTimeMax), [this] {
-                x_giving_way.reset();
-                start_next(false);
-            });
+        x_home.loop().cancel(std::exchange(x_batches_timer, runtime::TimerId::none));
+    } else if (x_batches_timer == runtime::TimerId::none) {
+        const Duration wait = std::min(x_last_sync_time * kBatchesWaitSyncs, kBatchesWaitMax);
+        x_batches_timer = x_home.loop().run_after(wait, x_home.while_alive([this] {
+            x_batches_timer = runtime::TimerId::none;
+            start_next(false);
+        }));
     }
-    return x_giving_way != nullptr;
+    return x_batches_timer != runtime::TimerId::none;
 }
 
 // A sync takes the leader epochs along.
-void Durability::start_next(bool may_give_way) {
-    if (x_is_sync_wanted && can_submit() && !(may_give_way && gives_way())) {
+void Durability::start_next(bool may_wait) {
+    if (x_is_sync_wanted && can_submit() && !(may_wait && awaits_batches())) {
         x_is_sync_wanted = false;
         submit(std::make_shared<const Job>(make_job()));
     } else if (!x_is_sync_wanted && x_unsynced.epochs) {

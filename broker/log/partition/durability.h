@@ -110,8 +110,8 @@ class Durability {
     void note_synced(const Job& job);
     bool note_written();
     void start_write();
-    bool gives_way();
-    void start_next(bool may_give_way = true);
+    bool awaits_batches();
+    void start_next(bool may_wait = true);
     void end_turn();
     void on_queue_progress(const Status& status);
 
@@ -133,7 +133,7 @@ class Durability {
     std::set<std::int64_t> x_snapshots;    // the offsets of those that are not synced
     Instant x_unsynced_since;              // the first append above the durable end
     Duration x_last_sync_time{};
-    std::shared_ptr<void> x_giving_way;  // see SyncQueue::give_way
+    runtime::TimerId x_batches_timer = runtime::TimerId::none;  // ends awaits_batches()
 
     bool x_is_turn_scheduled = false;
     bool x_is_write_wanted = false;

@@ -186,12 +186,13 @@ TEST_CASE("Records that are given up after a kill keep the epoch that the file l
 TEST_CASE("Full batches are written once where they queue up in a few logs", "[costs]") {
     const auto [logs, requests, bytes, is_journaled] =
         GENERATE(table<int, int, std::size_t, bool>({{12, 3, kFullBatchBytes, false},
-                                                     {12, 1, kFullBatchBytes, true},
+                                                     {12, 2, kFullBatchBytes, true},
+                                                     {12, 2, 30'000, true},
                                                      {1, 3, kFullBatchBytes, true},
                                                      {12, 3, 1000, true},
-                                                     {40, 2, 9000, true}}));
+                                                     {40, 3, kFullBatchBytes, true}}));
     Costs world(logs);
-    for (int batches = 0; batches < 360; batches += logs * requests) {
+    for (int round = 0; round < 30; ++round) {
         world.round(requests, bytes);
     }
     const std::uint64_t before = world.directory->journal_figures().appends;
@@ -205,33 +206,47 @@ TEST_CASE("Full batches are written once where they queue up in a few logs", "[c
     REQUIRE(world.log().log_end_offset() == end);
 }
 
-TEST_CASE("A short sync of a bulk load gives way to others, but not for long", "[costs]") {
+TEST_CASE("A short sync of a bulk load waits for further batches, but not for long", "[costs]") {
     Costs world(12);
-    for (int round = 0; round < 4; ++round) {
+    for (int round = 0; round < 6; ++round) {
         world.round(5, kFullBatchBytes);
     }
-    world.produce(0, kFullBatchBytes);
-    world.loop.run_until_idle();
-    REQUIRE(world.disk.waiting() == 1);  // the disk was idle
-    world.pass(3ms);
-    world.produce(1, kFullBatchBytes);  // this sync hangs
-    world.loop.run_until_idle();
-    world.produce(0, kFullBatchBytes);
+    world.produce(0, 3 * kFullBatchBytes);
     world.loop.run_until_idle();
     REQUIRE(world.disk.waiting() == 1);
+    world.pass(3ms);
+    world.produce(0, kFullBatchBytes);
+    world.loop.advance(8ms);
+    world.loop.run_until_idle();
+    REQUIRE(world.disk.waiting() == 0);
     REQUIRE(world.log().durability().readable_end() < world.log().log_end_offset());
     SECTION("it follows") {
         const Bytes batch = make_batch({}, {}, world.log().log_end_offset());
         REQUIRE(world.log().append_as_follower(batch, 0).ok());
     }
-    SECTION("it has waited as long as its last sync took") {
-        world.loop.advance(3ms);
+    SECTION("it has waited three times as long as its last sync took") {
+        world.loop.advance(1ms);
     }
     SECTION("it has enough bytes") {
-        world.produce(0, 4 * kFullBatchBytes);
+        world.produce(0, 2 * kFullBatchBytes);
     }
     world.loop.run_until_idle();
-    REQUIRE(world.disk.waiting() == 2);
+    REQUIRE(world.disk.waiting() == 1);
+}
+
+TEST_CASE("A log returns to the journal when its batches no longer queue up", "[costs]") {
+    Costs world(12);
+    for (int round = 0; round < 6; ++round) {
+        world.round(5, kFullBatchBytes);
+    }
+    world.round(2, kFullBatchBytes);
+    REQUIRE_FALSE(world.log().durability().is_journaled());
+    for (int round = 0; round < 24; ++round) {
+        world.round(2, kFullBatchBytes);
+    }
+    const std::uint64_t before = world.directory->journal_figures().appends;
+    world.round(2, kFullBatchBytes);
+    REQUIRE(world.directory->journal_figures().appends == before + 12);
 }
 
 TEST_CASE("The dirty pages of the journaled logs of a directory have a bound", "[costs]") {
