@@ -16,6 +16,8 @@ class BulkLoad {
     void add(std::size_t bytes, std::size_t logs, std::size_t cheap_bytes);
     void note_durable_write() { x_bytes = 0; }
     bool bypasses() const { return x_bypasses; }
+    // Whether a sync should wait for further batches. A few waits in vain end that.
+    bool gathers() const;
 
  private:
     std::size_t x_bytes = 0;

@@ -94,7 +94,7 @@ bool Journal::make_durable(const LogPtr& log, std::int64_t end_offset) {
 }
 
 bool Journal::expects_more(const Log& log) const {
-    return log.x_bulk_end && log.x_bulk.bypasses() &&
+    return log.x_bulk_end && log.x_bulk.gathers() &&
            log.x_member.bytes_since_sync() < x_cheap_sync_bytes;
 }
 

@@ -241,6 +241,13 @@ TEST_CASE("A log returns to the journal when its batches no longer queue up", "[
     }
     world.round(2, kFullBatchBytes);
     REQUIRE_FALSE(world.log().durability().is_journaled());
+    world.round(2, kFullBatchBytes);
+    world.produce(0, kFullBatchBytes);
+    world.loop.run_until_idle();
+    world.pass(3ms);
+    world.produce(0, kFullBatchBytes);
+    world.loop.run_until_idle();
+    REQUIRE(world.disk.waiting() == 1);  // it has waited in vain often enough
     for (int round = 0; round < 24; ++round) {
         world.round(2, kFullBatchBytes);
     }
