@@ -105,10 +105,10 @@ endforeach()
 add_test(NAME sim/tier_busy_leader_long COMMAND sim_test --tier pages --seed 796726934500)
 set_tests_properties(sim/tier_busy_leader_long PROPERTIES TIMEOUT 3600)
 # Backups and restores. Only some of these worlds fit into make test; make proof has them all.
-foreach(scenario cuts window one-topic generations compaction purge unclean-election clone)
+foreach(scenario cuts window one-topic repeated-order generations compaction purge unclean-election clone)
   string(REPLACE "-" "_" name backup_${scenario})
   add_test(NAME sim/${name}_long COMMAND sim_test --backup ${scenario} --first 1001 --seeds 50)
-  if(scenario MATCHES "cuts|window|one-topic")
+  if(scenario MATCHES "cuts|window|one-topic|repeated-order")
     millrace_short_world(${name} 1 --backup ${scenario})
     set_tests_properties(sim/${name}_long PROPERTIES TIMEOUT 3600)
   else()
@@ -121,12 +121,8 @@ add_test(NAME sim/bucket_accidents_determinism
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
 # In this seed the only cut after a conflict is taken before the leader epochs are raised.
 add_test(NAME sim/backup_cut_before_raise COMMAND sim_test --backup clone --seed 796726934510)
-# In this seed the first cut that the deletion of a topic waits for fails.
-add_test(NAME sim/backup_failed_cut_before_deletion COMMAND sim_test --backup one-topic --seed 66)
 # In this seed a new leader has copied a compacted log, and so has a later start for the epoch of the last upload.
 add_test(NAME sim/backup_compacted_epoch_start COMMAND sim_test --backup compaction --seed 892317537131)
-# In this seed the order to restore a topic is repeated before the controller has read its first try.
-add_test(NAME sim/backup_repeated_order COMMAND sim_test --backup one-topic --seed 56)
 # In this seed a mirror is cut where its local part begins, and differs from its source before that.
 add_test(NAME sim/estate_cut_at_local_start COMMAND sim_test --estate commands --accidents all --seed 663141343725)
 # In this seed a restored source refills the offsets that it has lost, and deletes them before the link has compared them.

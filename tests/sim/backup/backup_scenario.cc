@@ -16,11 +16,12 @@ struct Variant {
     std::int16_t brokers = 0;  // 0: drawn
 };
 
-constexpr std::array<Variant, 9> kVariants{{
+constexpr std::array<Variant, 10> kVariants{{
     {"cuts", lose_cluster},
     {"compaction", overtake_uploads},
     {"window", collect_old_cuts, 6s},
     {"one-topic", restore_topics},
+    {"repeated-order", restore_despite_failures},
     {"purge", purge_topic},
     {"generations", restore_twice},
     {"unclean-election", elect_uncleanly, kLongWindow, 3},

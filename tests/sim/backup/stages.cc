@@ -101,6 +101,15 @@ Result<std::vector<Cut>> whole_cuts(Cluster& asked, const Cluster& origin) {
     return cuts;
 }
 
+Status check_late_end(const Cluster& origin, const Finding& restored) {
+    const Place late{link::kLate, 0};
+    const std::int64_t end = restored.logs.at(late).cut_end;
+    if (end != origin.history.partitions().at(late).lines.back().end()) {
+        return fail(Errc::conflict, fmt::format("the deleted topic comes back only up to {}", end));
+    }
+    return {};
+}
+
 Status check_erased(const Bucket& bucket) {
     for (const auto& [key, bytes] : bucket.objects) {
         if (bytes.contains(kLateValue)) {
@@ -209,7 +218,6 @@ Status restore_topics(Restores& restores, Cluster& origin) {
     const std::int64_t first = TRY(whole_cuts(origin, origin)).back().number;
     const bool has_waited_in_full = TRY(work_with_late_topic(origin)) >= 5s;
     const Command latest = command_of(BackupAction::restore);
-    const Place late{link::kLate, 0};
     auto restored = restores.restore_topic(origin, link::kLate, latest);
     // All cuts that the deletion has waited for may have missed a partition of the transactions.
     if (!restored && has_waited_in_full &&
@@ -218,10 +226,7 @@ Status restore_topics(Restores& restores, Cluster& origin) {
         advised.allows_partial = true;
         restored = restores.restore_topic(origin, link::kLate, advised);
     }
-    const std::int64_t end = TRY(std::move(restored)).logs[late].cut_end;
-    if (end != origin.history.partitions().at(late).lines.back().end()) {
-        return fail(Errc::conflict, fmt::format("the deleted topic comes back only up to {}", end));
-    }
+    TRY(check_late_end(origin, TRY(std::move(restored))));
     std::vector<Cut> cuts = TRY(whole_cuts(origin, origin));
     std::erase_if(cuts, [first](const Cut& cut) { return cut.number < first; });
     for (const std::string topic : {link::kLedger, link::kTable, kAccounts}) {
@@ -230,6 +235,40 @@ Status restore_topics(Restores& restores, Cluster& origin) {
         TRY(restores.restore_topic(origin, topic, order));
     }
     return {};
+}
+
+// The drawn faults reach these two situations in few seeds.
+Status restore_despite_failures(Restores& restores, Cluster& origin) {
+    World& world = origin.world;
+    auto& intercept = origin.shared.store_faults.intercept;
+    using Answer = std::optional<runtime::HttpResponse>;
+    TRY(create_late_topic(origin));
+    TRY(origin.await_backup());
+    intercept = [&world, until = world.now() + 1'500ms](const runtime::HttpRequest& request) {
+        return request.method == "PUT" && request.path.contains("/cuts/") && world.now() < until
+                   ? Answer(s3_error(403, "AccessDenied"))
+                   : std::nullopt;
+    };
+    TRY(origin.write({link::kLate, 0}, {"last", std::string(kLateValue)}));
+    TRY(delete_late_topic(origin));
+    // The controller stores an order after its pin, and loses the connection during that sync.
+    intercept = [&world, coordinator = origin.site.servers().front(),
+                 is_done = false](const runtime::HttpRequest& request) mutable {
+        if (request.method == "PUT" && request.path.contains("/pins/") &&
+            !std::exchange(is_done, true)) {
+            world.slow_disk(coordinator, 1'500ms);
+            world.events().after(200ms, [&world, coordinator] {
+                world.slow_disk(coordinator, {});
+                world.reset_connections(coordinator, 1);
+            });
+        }
+        return Answer();
+    };
+    TRY(check_late_end(origin, TRY(restores.restore_topic(origin, link::kLate,
+                                                          command_of(BackupAction::restore)))));
+    const std::size_t count = TRY(origin.describe()).restores.size();
+    return count == 1 ? Status{}
+                      : fail(Errc::conflict, fmt::format("one order has begun {} restores", count));
 }
 
 Status purge_topic(Restores& restores, Cluster& origin) {

@@ -15,6 +15,7 @@ Status lose_cluster(Restores& restores, Cluster& origin);
 Status overtake_uploads(Restores& restores, Cluster& origin);
 Status collect_old_cuts(Restores& restores, Cluster& origin);
 Status restore_topics(Restores& restores, Cluster& origin);
+Status restore_despite_failures(Restores& restores, Cluster& origin);
 Status purge_topic(Restores& restores, Cluster& origin);
 Status restore_twice(Restores& restores, Cluster& origin);
 Status elect_uncleanly(Restores& restores, Cluster& origin);
