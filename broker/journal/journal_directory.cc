@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "lib/base/properties.h"
+#include "lib/base/text.h"
 
 namespace millrace::broker::journal {
 
@@ -122,9 +122,8 @@ Result<JournalTraces> find_journal(runtime::FileSystem& files, const std::string
     const std::string_view mark = std::string_view(text).substr(without_mark(text).size());
     traces.has_mark = !mark.empty();
     if (mark.starts_with(kMark)) {
-        std::uint64_t id = 0;
-        const std::string_view digits = mark.substr(kMark.size());
-        std::from_chars(digits.data(), digits.data() + digits.size(), id, 16);
+        const std::string_view digits = mark.substr(kMark.size(), kIdDigits);
+        const std::uint64_t id = parse_integer<std::uint64_t>(digits, 16).value_or(0);
         traces.marked_id = mark == mark_of(id) ? id : 0;
     }
     const auto entries = files.list(folder_path(directory));

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
+#include "lib/base/text.h"
 #include "lib/runtime/page_advice.h"
 
 namespace millrace::broker::journal {
@@ -19,10 +19,8 @@ Result<std::map<std::uint32_t, std::string>> list_files(runtime::FileSystem& fil
                                                         const std::string& folder) {
     std::map<std::uint32_t, std::string> paths;
     for (const runtime::DirectoryEntry& entry : TRY(files.list(folder))) {
-        std::uint32_t number = 0;
-        const std::string_view digits =
-            std::string_view(entry.name).substr(entry.name.find('.') + 1);
-        std::from_chars(digits.data(), digits.data() + digits.size(), number);
+        const std::string digits = entry.name.substr(entry.name.find('.') + 1);
+        const std::uint32_t number = parse_integer<std::uint32_t>(digits).value_or(0);
         if (entry.name == file_name(number)) {
             paths[number] = runtime::join_path(folder, entry.name);
         }
