@@ -30,11 +30,12 @@ Status prepare_file(runtime::FileSystem& files, const std::string& directory,
 
 }  // namespace
 
-FileSet::FileSet(runtime::Runtime& runtime, std::string directory, Space& space,
+FileSet::FileSet(runtime::Runtime& runtime, std::string directory, Space& space, DiskRoom room,
                  std::function<void(const Status&)> on_change)
     : x_runtime(runtime),
       x_directory(std::move(directory)),
       x_space(space),
+      x_room(std::move(room)),
       x_on_change(std::move(on_change)) {}
 
 void FileSet::run(std::move_only_function<Status()> work,

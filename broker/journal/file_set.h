@@ -19,9 +19,9 @@ namespace millrace::broker::journal {
 
 // The owner of the directory's disk space; see log::SpaceLedger. Any thread may call these.
 struct DiskRoom {
-    std::function<Status(std::uint64_t bytes)> check = [](std::uint64_t) { return Status{}; };
-    std::function<void(std::uint64_t bytes)> charge = [](std::uint64_t) {};
-    std::function<bool()> note_stall = [] { return false; };
+    std::function<Status(std::uint64_t bytes)> check;
+    std::function<void(std::uint64_t bytes)> charge;
+    std::function<bool()> note_stall;
 };
 
 class FileSet {
@@ -35,10 +35,9 @@ class FileSet {
 
     // Files are added to and cleared from `space`. on_change is called when a step has ended; an
     // error means that the disk has failed.
-    FileSet(runtime::Runtime& runtime, std::string directory, Space& space,
+    FileSet(runtime::Runtime& runtime, std::string directory, Space& space, DiskRoom room,
             std::function<void(const Status&)> on_change);
 
-    void set_room(DiskRoom room) { x_room = std::move(room); }
     Phase phase() const { return x_phase; }
     // Whether a file is being added, or the files are being removed.
     bool is_busy() const { return x_is_busy; }

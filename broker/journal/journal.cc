@@ -45,13 +45,14 @@ struct Journal::Frame {
 };
 
 Journal::Journal(runtime::Runtime& runtime, std::string directory, const Options& options,
-                 runtime::RecentLatency* write_times, std::function<void(const Error&)> on_failure)
+                 DiskRoom room, runtime::RecentLatency* write_times,
+                 std::function<void(const Error&)> on_failure)
     : x_loop(runtime.loop),
       x_idle_time(options.idle),
       x_write_times(write_times),
       x_on_failure(std::move(on_failure)),
       x_space(options.bytes_max),
-      x_files(runtime, std::move(directory), x_space,
+      x_files(runtime, std::move(directory), x_space, std::move(room),
               [this](const Status& status) { status ? schedule() : go_offline(status.error()); }),
       x_activation(options.activation),
       x_bypass_bytes(std::min(kBypassBytes, x_space.smallest_file_bytes() / 4)),

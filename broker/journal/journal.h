@@ -56,9 +56,8 @@ class Journal {
 
     // Touches no file until small syncs have become expensive. write_times may be null. on_failure
     // is called once, when the disk has failed.
-    Journal(runtime::Runtime& runtime, std::string directory, const Options& options,
+    Journal(runtime::Runtime& runtime, std::string directory, const Options& options, DiskRoom room,
             runtime::RecentLatency* write_times, std::function<void(const Error&)> on_failure);
-    void set_room(DiskRoom room) { x_files.set_room(std::move(room)); }
 
     // The log reports each append, and the begin and the end of each sync that covers all of it.
     void appended(const LogPtr& log, const Stretch& stretch, std::vector<SharedBytes> pieces,

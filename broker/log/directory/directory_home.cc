@@ -62,14 +62,14 @@ Status DirectoryHome::open() {
                                           *x_reads);
     if (x_options.journal.is_enabled && !x_options.acknowledges_unsynced) {
         x_options.journal.staged_bytes_max /= x_options.directories;
-        x_journal =
-            std::make_shared<journal::Journal>(x_watched, x_options.path, x_options.journal,
-                                               x_options.sync_times, log_context().on_failure);
-        x_journal->set_room(
-            {.check = [ledger = x_space.ledger()](
-                          std::uint64_t bytes) { return SpaceClaim(ledger).ask(bytes); },
-             .charge = std::bind_front(&SpaceLedger::charge, x_space.ledger()),
-             .note_stall = std::bind_front(&SpaceLedger::note_stall, x_space.ledger())});
+        const auto& ledger = x_space.ledger();
+        journal::DiskRoom room{
+            .check = [ledger](std::uint64_t bytes) { return SpaceClaim(ledger).ask(bytes); },
+            .charge = std::bind_front(&SpaceLedger::charge, ledger),
+            .note_stall = std::bind_front(&SpaceLedger::note_stall, ledger)};
+        x_journal = std::make_shared<journal::Journal>(x_watched, x_options.path, x_options.journal,
+                                                       std::move(room), x_options.sync_times,
+                                                       log_context().on_failure);
     }
     x_space.set_reserve(x_options.reserve_bytes);
     x_space.open(x_volume);
