@@ -57,7 +57,7 @@ class LogDirectory::State : public DirectoryHome {
     DirectoryLogs logs{*this};
     LoadedDirectory loaded;
     bool has_retention_begun = false;
-    Scrub scrub{*this, logs};
+    Scrub scrub{*this, logs.of(kCurrent)};
     RetentionChecks retention{*this, logs.of(kCurrent)};
 
  private:

@@ -107,8 +107,7 @@ void Scrub::start() {
 }
 
 void Scrub::list_log_after(const TopicPartition& previous) {
-    const auto& logs = x_logs.of(DirectoryLogs::Kind::current);
-    for (auto at = logs.upper_bound(previous); at != logs.end(); ++at) {
+    for (auto at = x_logs.upper_bound(previous); at != x_logs.end(); ++at) {
         if (const auto count = std::ssize(at->second->parts().segments().all()); count > 1) {
             const auto next = [this, listed = at->first] { list_log_after(listed); };
             at->second->look_up({.is_large = true}, check_unlisted_files,
@@ -135,8 +134,7 @@ std::uint64_t Scrub::remaining_bytes() const {
     }
     std::uint64_t bytes = 0;
     const std::int64_t now = now_millis();
-    const auto& logs = x_logs.of(DirectoryLogs::Kind::current);
-    for (auto log = logs.lower_bound(x_progress->partition); log != logs.end(); ++log) {
+    for (auto log = x_logs.lower_bound(x_progress->partition); log != x_logs.end(); ++log) {
         const SegmentSet& segments = log->second->parts().segments();
         const std::int64_t end = scrub_end(*log->second, now);
         for (auto at = segments.floor(log->first == x_progress->partition ? x_progress->offset : 0);
@@ -173,8 +171,7 @@ void Scrub::step() {
 
 // Moves on to the first log that has something left to read. Returns null at the end of the pass.
 PartitionLog* Scrub::next_log() {
-    const auto& logs = x_logs.of(DirectoryLogs::Kind::current);
-    for (auto at = logs.lower_bound(x_progress->partition); at != logs.end(); ++at) {
+    for (auto at = x_logs.lower_bound(x_progress->partition); at != x_logs.end(); ++at) {
         PartitionLog& log = *at->second;
         if (at->first != x_progress->partition) {
             x_progress->partition = at->first;
@@ -224,20 +221,20 @@ bool Scrub::has_read_whole(const TopicPartition& partition, const PartitionLog& 
 void Scrub::continue_whole_reads() {
     for (auto at = x_whole_reads.begin(); at != x_whole_reads.end() && !x_is_reading_whole;) {
         auto& [partition, whole] = *at;
-        PartitionLog* log = x_logs.find(DirectoryLogs::Kind::current, partition);
-        if (log == nullptr ||
+        if (!x_logs.contains(partition) ||
             x_home.runtime().loop.now() - whole.asked_at > kWholeReadForgottenAfter) {
             at = x_whole_reads.erase(at);
             continue;
         }
         ++at;
-        whole.offset = std::max(whole.offset, log->local_start_offset());
-        whole.end_offset = std::min(whole.end_offset, log->log_end_offset());
+        PartitionLog& log = *x_logs.at(partition);
+        whole.offset = std::max(whole.offset, log.local_start_offset());
+        whole.end_offset = std::min(whole.end_offset, log.log_end_offset());
         if (whole.offset >= whole.end_offset) {
             continue;
         }
         x_is_reading_whole = true;
-        scrub_from(*log, whole.offset, x_life.guard([this, id = partition](const auto& done) {
+        scrub_from(log, whole.offset, x_life.guard([this, id = partition](const auto& done) {
             x_is_reading_whole = false;
             x_read_bytes += done ? done->bytes : 0;
             if (const auto found = x_whole_reads.find(id); done && found != x_whole_reads.end()) {

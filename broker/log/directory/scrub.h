@@ -15,7 +15,7 @@ namespace millrace::broker::log {
 class Scrub {
  public:
     // Both outlive this object.
-    Scrub(DirectoryHome& home, DirectoryLogs& logs) : x_home(home), x_logs(logs) {}
+    Scrub(DirectoryHome& home, const LogMap& logs) : x_home(home), x_logs(logs) {}
 
     // Continues the stored pass, or waits for the next one.
     void start();
@@ -51,7 +51,7 @@ class Scrub {
     void continue_whole_reads();
 
     DirectoryHome& x_home;
-    DirectoryLogs& x_logs;
+    const LogMap& x_logs;
     std::optional<ScrubProgress> x_progress;
     // The pass leaves the current log at this offset, however fast the log grows.
     std::optional<std::int64_t> x_end_offset;
