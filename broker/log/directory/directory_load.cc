@@ -129,11 +129,9 @@ Status DirectoryLoad::read_meta() {
 
 // The marker counts once: a crash from now on must not look like an orderly end.
 Status DirectoryLoad::take_clean_marker(const std::vector<runtime::DirectoryEntry>& entries) {
-    const std::string path = x_home.path_of(kCleanShutdownFile);
-    x_loaded.was_clean =
-        std::ranges::count(entries, kCleanShutdownFile, &runtime::DirectoryEntry::name) > 0;
+    x_loaded.was_clean = modified_millis_of(entries, kCleanShutdownFile).has_value();
     if (x_loaded.was_clean) {
-        TRY(x_files.remove(path));
+        TRY(x_files.remove(x_home.path_of(kCleanShutdownFile)));
     }
     // Without the marker too: the process before may have died between making a partition's folder and syncing its entry.
     return x_files.sync_directory(x_options.path);
@@ -333,9 +331,8 @@ Status DirectoryLoad::load_logs() {
                !x_logs.of(Kind::future).contains(entry.first);
     };
     const auto is_past = [&](const auto& entry) {
-        const auto log = x_logs.of(Kind::current).find(entry.first);
-        return log == x_logs.of(Kind::current).end() ? !is_gone(entry)
-                                                     : log->second->cleaned_to() != entry.second;
+        const PartitionLog* log = x_logs.find(Kind::current, entry.first);
+        return log == nullptr ? !is_gone(entry) : log->cleaned_to() != entry.second;
     };
     const bool has_gone = (recovery_points && std::ranges::any_of(*recovery_points, is_gone)) ||
                           std::ranges::any_of(starts, is_gone) ||
