@@ -20,13 +20,11 @@ class GiveUp {
     Result<GivenUp> run() {
         TRY(find_segment());
         if (!x_order.is_dry_run) {
-            x_output = TRY(create(x_path + std::string(kCleanedSuffix)));
+            x_output = TRY(create(x_output_path));
         }
         const Status copied = copy_intact_batches();
         if (x_output) {
-            TRY(copied && x_result.was_damaged
-                    ? install()
-                    : x_files.remove(x_path + std::string(kCleanedSuffix)));
+            TRY(copied && x_result.was_damaged ? install() : x_files.remove(x_output_path));
         }
         TRY(copied);
         return x_result;
@@ -160,7 +158,7 @@ class GiveUp {
             TRY(ignore_missing(
                 x_files.remove(path_of(segment_file_name(x_order.base_offset, suffix)))));
         }
-        TRY(x_files.rename(x_path + std::string(kCleanedSuffix), swap));
+        TRY(x_files.rename(x_output_path, swap));
         TRY(x_files.sync_directory(x_folder));
         if (x_exists) {
             const auto entries = TRY(x_files.list(x_folder));
@@ -178,6 +176,7 @@ class GiveUp {
     const GiveUpOrder& x_order;
     const std::string x_folder = runtime::join_path(x_order.directory, x_order.partition);
     const std::string x_path = path_of(segment_file_name(x_order.base_offset, kLogSuffix));
+    const std::string x_output_path = x_path + std::string(kCleanedSuffix);
     SegmentList x_list;
     LeaderEpochs x_epochs;
     std::int64_t x_epochs_end = 0;
