@@ -1,6 +1,5 @@
 #include "broker/log/directory/retention_checks.h"
 
-#include "broker/log/directory/log_directory.h"
 #include "broker/log/partition/log_parts.h"
 #include "broker/log/partition/log_retention.h"
 #include "lib/base/limited_log.h"
