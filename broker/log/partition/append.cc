@@ -226,12 +226,12 @@ bool is_retry_of(const ProducerBatch& known, LogParts& log, const BatchHeader& b
            cut_over == batch.leader_epoch / kafka::kCutOverStep || known.timestamp == timestamp;
 }
 
-AppendResult not_stored(LogParts& log, const Status& done) {
-    (void)log.life().take_offline(done.error());
-    return refuse_append(log, ErrorCode::kafka_storage_error, done.error().to_string());
-}
-
-AppendResult stored(const LogParts& log, std::span<const Incoming> batches) {
+AppendResult store_and_answer(LogParts& log, std::span<Incoming> batches,
+                              const SharedBytes& owner) {
+    if (const Status done = store(log, batches, owner); !done) {
+        (void)log.life().take_offline(done.error());
+        return refuse_append(log, ErrorCode::kafka_storage_error, done.error().to_string());
+    }
     return {.first_offset = batches.front().header.base_offset,
             .last_offset = batches.back().header.last_offset(),
             .log_start_offset = log.segments().start_offset()};
@@ -295,11 +295,8 @@ AppendResult append_records(LogParts& log, const LeaderAppend& append) {
         assign_times(batch, log.config(), stamps_time ? now : valid.max_timestamp);
     }
     assign_offset(batch, log.segments().end_offset(), append.leader_epoch);
-    if (const Status done = store(log, std::span(&batch, 1), append.owner); !done) {
-        return not_stored(log, done);
-    }
-    AppendResult result = stored(log, std::span(&batch, 1));
-    result.log_append_time = stamps_time ? now : -1;
+    AppendResult result = store_and_answer(log, std::span(&batch, 1), append.owner);
+    result.log_append_time = stamps_time && result.ok() ? now : -1;
     return result;
 }
 
@@ -334,10 +331,7 @@ AppendResult append_replicated(LogParts& log, BytesView records, std::int32_t le
             log, ErrorCode::offset_out_of_range,
             fmt::format("no segment holds batches from offset {} to {}", first, expected));
     }
-    if (const Status done = store(log, batches, owner); !done) {
-        return not_stored(log, done);
-    }
-    return stored(log, batches);
+    return store_and_answer(log, batches, owner);
 }
 
 }  // namespace millrace::broker::log
