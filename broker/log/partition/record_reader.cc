@@ -163,8 +163,8 @@ Records records_in_memory(RemoteRecords found, const RecordRequest& request) {
     return records;
 }
 
-bool is_in_bucket(const LogParts& log, std::int64_t offset) {
-    return offset >= log.segments().start_offset() && offset < log.segments().local_start_offset();
+bool is_in_bucket(const SegmentSet& segments, std::int64_t offset) {
+    return offset >= segments.start_offset() && offset < segments.local_start_offset();
 }
 
 // About where a read lies in its segment. It uses no file.
@@ -184,7 +184,7 @@ LogFile::Range estimate_place(SegmentSet& segments, const ReadRequest& range) {
 }
 
 std::uint64_t estimate_read(LogParts& log, const ReadRequest& range) {
-    if (is_in_bucket(log, range.offset)) {
+    if (is_in_bucket(log.segments(), range.offset)) {
         return std::max<std::uint64_t>(range.max_bytes, kRemoteReadBytesMin);
     }
     const auto [begin, end] = estimate_place(log.segments(), range);
@@ -264,7 +264,7 @@ BackgroundRead::BackgroundRead(LogParts& log, const RecordRequest& request)
     : x_log(log.weak()),
       x_loop(log.loop()),
       x_generation(log.segments().generation()),
-      x_is_remote(is_in_bucket(log, request.range.offset)),
+      x_is_remote(is_in_bucket(log.segments(), request.range.offset)),
       x_request(request),
       x_started_at(log.loop().now()) {}
 
@@ -288,8 +288,7 @@ void BackgroundRead::read_local(LogParts& log, std::int64_t offset, bool may_be_
     look_up_value(
         log, std::move(range),
         [loading, tries_cache](LogView& view) -> Result<Records> {
-            if (view.segments().start_offset() <= loading.range.offset &&
-                loading.range.offset < view.segments().local_start_offset()) {
+            if (is_in_bucket(view.segments(), loading.range.offset)) {
                 return fail(Errc::conflict, "the records have left the disk meanwhile");
             }
             if (tries_cache && !is_in_page_cache(view, loading.range)) {
@@ -384,7 +383,7 @@ Result<Records> RecordReader::read_fresh(const RecordRequest& request) {
 // Even RWF_NOWAIT starts a read-ahead, which can wait for metadata, so old records are not tried.
 Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
     const ReadRequest& range = request.range;
-    if (is_in_bucket(x_log, range.offset)) {
+    if (is_in_bucket(x_log.segments(), range.offset)) {
         return range.offset < range.upper_bound
                    ? would_block()
                    : Result<Records>(Records{.end_offset = range.offset});
@@ -398,7 +397,7 @@ Result<Records> RecordReader::find_fresh(const RecordRequest& request) {
 }
 
 Result<Records> RecordReader::measure(const RecordRequest& request) {
-    if (is_in_bucket(x_log, request.range.offset)) {
+    if (is_in_bucket(x_log.segments(), request.range.offset)) {
         return would_block();
     }
     LogView view = x_log.view_of_memory();
