@@ -23,7 +23,7 @@ bool ProducerHistory::is_in_doubt() const {
 
 bool ProducerHistory::has_damage_from(std::int64_t offset) const {
     const SegmentSet& segments = x_log.segments();
-    return std::any_of(segments.floor(std::max(offset, segments.begin()->first)), segments.end(),
+    return std::any_of(segments.floor(offset), segments.end(),
                        [](const auto& segment) { return segment.second->damage().has_value(); });
 }
 

@@ -83,7 +83,7 @@ Status ReturnedSegment::install(PartitionLog& log, BytesView snapshot) {
         return parts.tier().write_mark({log.log_start_offset(), base_offset});
     }();
     x_segment.reset();
-    return installed ? installed : parts.life().take_offline(installed.error());
+    return parts.life().offline_on_error(installed);
 }
 
 }  // namespace millrace::broker::log
