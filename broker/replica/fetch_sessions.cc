@@ -185,17 +185,14 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
         return use;
     }
     if (found == x_sessions.end()) {
-        use.error = ErrorCode::fetch_session_id_not_found;
-        return use;
+        return {.error = ErrorCode::fetch_session_id_not_found};
     }
     const std::shared_ptr<Session> session = found->second;
     if (session->epoch != request.session_epoch) {
-        use.error = ErrorCode::invalid_fetch_session_epoch;
-        return use;
+        return {.error = ErrorCode::invalid_fetch_session_epoch};
     }
     if (session->names_ids != use.names_ids) {
-        use.error = ErrorCode::fetch_session_topic_id_error;
-        return use;
+        return {.error = ErrorCode::fetch_session_topic_id_error};
     }
     session->wake_in_turn(now - std::exchange(session->used, now), rest_max);
     // A request that still waits for its answer was overtaken.
@@ -204,8 +201,7 @@ FetchSessions::Use FetchSessions::open(FetchRequest& request, std::int16_t versi
     if (!are_possible(request.topics) ||
         !take_room(session->is_follower, session->count_new(request.topics), now)) {
         erase(found);
-        use.error = ErrorCode::fetch_session_id_not_found;
-        return use;
+        return {.error = ErrorCode::fetch_session_id_not_found};
     }
     x_partitions -= session->size();
     for (const FetchRequest::Topic& topic : request.topics) {
