@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/collections.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::replica {
@@ -114,16 +115,14 @@ void IsrChanges::answered(const Proposals& asked,
         }
     }
     for (const auto& [id, waiting] : asked) {
-        const auto found = answers.find({waiting.topic_id, id.partition.value()});
         Partition* partition = x_replicas.find(id);
         // The epochs of a topic that was created again meanwhile can be the same.
         if (partition != nullptr &&
             partition->log().topic_id().value_or(kafka::Uuid{}) == waiting.topic_id) {
             // Left out of the answer: it is asked for again.
-            partition->isr_answered(
-                waiting.proposal, found == answers.end()
-                                      ? Leader::IsrAnswer{.error = ErrorCode::unknown_server_error}
-                                      : found->second);
+            partition->isr_answered(waiting.proposal,
+                                    value_or(answers, {waiting.topic_id, id.partition.value()},
+                                             {.error = ErrorCode::unknown_server_error}));
         }
     }
     const bool is_asked_again = std::ranges::any_of(

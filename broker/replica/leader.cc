@@ -1,7 +1,6 @@
 #include "broker/replica/leader.h"
 
 #include <algorithm>
-#include <iterator>
 #include <tuple>
 
 namespace millrace::broker::replica {
@@ -206,9 +205,8 @@ void Leader::shrink(std::int64_t log_end, const Limits& limits, Instant now) {
         return !lags && !has_lost;
     };
     if (!x_followers.empty() && !std::ranges::all_of(x_isr, stays)) {
-        std::vector<std::int32_t> rest;
-        std::ranges::copy_if(x_isr, std::back_inserter(rest), stays);
-        x_proposed = {.isr = std::move(rest)};
+        x_proposed = {.isr = x_isr};
+        std::erase_if(x_proposed->isr, std::not_fn(stays));
     }
 }
 
