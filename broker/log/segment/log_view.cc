@@ -32,10 +32,7 @@ struct Start {
 };
 
 // The end of a stretch of whole batches.
-struct Stop {
-    std::uint64_t position = 0;
-    std::int64_t offset = 0;
-};
+using Stop = VerifiedRanges::Boundary;
 
 // Consumers pass over missing offsets without a message, so the broker reports those that compaction
 // does not explain. A read thread has only the wall clock of its view.
@@ -262,7 +259,7 @@ LogView::LogView(const Source& source, Access access) : x_source(source) {
 
 Status LogView::load_indexes(Segment& segment) {
     if (segment.has_indexes()) {
-        return segment.ensure_indexes(config().index_interval_bytes);
+        return {};
     }
     if (x_rebuilt_index_bytes > kRebuiltIndexBytesMax) {
         return fail(Errc::conflict, "more indexes have to be rebuilt than fit in memory at once");
