@@ -191,6 +191,7 @@ class Segment {
     Status load_index_ends();
     Status take_rebuilt_indexes(const Segment& copy);
     Status take_index_findings(const Segment& copy);
+    void note_cut(std::uint64_t size);
     Result<bool> is_batch_of(const OffsetPosition& entry);
     Result<OffsetPosition> usable_entry(Result<OffsetPosition> entry);
     Result<BatchSearch> search_from(const OffsetPosition& start, std::int64_t offset,

@@ -243,6 +243,15 @@ Status Segment::rebuild_indexes(std::int32_t index_interval_bytes) {
     return seal();
 }
 
+void Segment::note_cut(std::uint64_t size) {
+    x_size = size;
+    x_synced = false;
+    x_found = {};
+    if (x_damage && x_damage->position >= size) {
+        x_damage.reset();
+    }
+}
+
 Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
     CHECK(x_indexes_ready);
     TRY(x_offset_index.truncate_to(end_offset));
@@ -254,20 +263,15 @@ Status Segment::truncate(std::uint64_t position, std::int64_t end_offset) {
         TRY(x_txn_index.truncate(aborted));
         TRY(x_log->truncate(position));
     }
-    x_size = position;
-    x_synced = false;
-    x_found = {};
-    if (x_damage && x_damage->position >= position) {
-        x_damage.reset();
-    }
+    note_cut(position);
     // What the time index lost is found again behind its last entry.
     x_largest = TRY(x_time_index.last()).value_or(TimestampOffset{});
     if (position == 0) {
         x_first_timestamp.reset();
     }
-    const auto last = TRY(x_offset_index.last());
-    x_bytes_since_index = x_size - (last ? last->position : 0);
-    x_largest = TRY(largest_from(*this, last ? last->position : 0, x_largest));
+    const std::uint64_t indexed = TRY(last_indexed_position());
+    x_bytes_since_index = x_size - indexed;
+    x_largest = TRY(largest_from(*this, indexed, x_largest));
     return {};
 }
 
@@ -305,12 +309,7 @@ Status Segment::take_cut(const Segment& cut) {
     TRY(x_time_index.file().take_cut(cut.x_time_index.file()));
     TRY(x_txn_index.truncate(cut.x_txn_index.count()));
     TRY(x_log->truncate(cut.x_size));
-    x_size = cut.x_size;
-    x_synced = false;
-    x_found = {};
-    if (x_damage && x_damage->position >= x_size) {
-        x_damage.reset();
-    }
+    note_cut(cut.x_size);
     x_largest = cut.x_largest;
     x_first_timestamp = cut.x_first_timestamp;
     x_bytes_since_index = cut.x_bytes_since_index;
