@@ -169,7 +169,7 @@ std::optional<EndedTransaction> ProducerState::apply(
                                  batch.last_offset(), !marker->commit};
     entry.transaction_first_offset.reset();
     x_ongoing.erase(ended.first_offset);
-    x_unreplicated[ended.first_offset] = ended;
+    x_unreplicated[ended.first_offset] = ended.last_offset;
     return ended;
 }
 
@@ -194,8 +194,7 @@ std::int64_t ProducerState::stable_offset_after(const EndedTransaction& ended) c
 }
 
 void ProducerState::on_high_watermark(std::int64_t high_watermark) {
-    std::erase_if(x_unreplicated,
-                  [&](const auto& item) { return item.second.last_offset < high_watermark; });
+    std::erase_if(x_unreplicated, [&](const auto& item) { return item.second < high_watermark; });
 }
 
 void ProducerState::expire(std::int64_t now_millis, std::int64_t expiration_millis) {

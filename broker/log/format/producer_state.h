@@ -108,8 +108,8 @@ class ProducerState {
 
     std::map<std::int64_t, ProducerEntry> x_producers;  // by producer id
     std::map<std::int64_t, std::int64_t> x_ongoing;     // first offset -> producer id
-    std::map<std::int64_t, EndedTransaction>
-        x_unreplicated;  // first offset -> ended, marker not below the high watermark
+    // First offset -> offset of the marker, which is not below the high watermark.
+    std::map<std::int64_t, std::int64_t> x_unreplicated;
     std::int64_t x_last_unread = -1;
     std::int32_t x_cut_over = 0;  // the last one
 };
