@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "broker/journal/journal_directory.h"
 #include "broker/log/format/careful_read.h"
@@ -188,11 +187,10 @@ Result<MetaProperties> decode_meta_properties(std::string_view text) {
     MetaProperties meta;
     for (const Property& property : TRY(parse_properties(journal::without_mark(text)))) {
         if (property.key == "broker.id") {
-            const auto id = parse_integer<std::int64_t>(property.value);
-            if (!id || *id < 0 || *id > std::numeric_limits<std::int32_t>::max()) {
+            meta.broker_id = parse_integer<std::int32_t>(property.value);
+            if (!meta.broker_id || *meta.broker_id < 0) {
                 return fail(Errc::malformed, "meta.properties: broker.id is no id");
             }
-            meta.broker_id = static_cast<std::int32_t>(*id);
         } else if (property.key == "cluster.id") {
             meta.cluster_id = property.value;
         } else if (property.key == "directory.id") {

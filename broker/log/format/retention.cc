@@ -1,7 +1,5 @@
 #include "broker/log/format/retention.h"
 
-#include <algorithm>
-
 namespace millrace::broker::log {
 
 namespace {
@@ -19,8 +17,7 @@ std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& co
         bounds.now_millis - segment.newest_millis() > config.retention_ms) {
         return "retention.ms has passed";
     }
-    const auto bytes_max =
-        static_cast<std::uint64_t>(std::max<std::int64_t>(config.retention_bytes, 0));
+    const auto bytes_max = static_cast<std::uint64_t>(config.retention_bytes);
     if (config.retention_bytes >= 0 && bytes_left >= bytes_max + segment.size) {
         return "the log is above retention.bytes";
     }
