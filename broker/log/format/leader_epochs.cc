@@ -101,13 +101,12 @@ std::string encode_leader_epochs(const LeaderEpochs& epochs) {
 Result<LeaderEpochs> decode_leader_epochs(std::string_view text) {
     LeaderEpochs epochs;
     for (const std::vector<std::string>& line : TRY(checkpoint_lines(text, 2))) {
-        const auto epoch = parse_integer<std::int64_t>(line[0]);
+        const auto epoch = parse_integer<std::int32_t>(line[0]);
         const auto start = parse_integer<std::int64_t>(line[1]);
         const bool rises =
             epochs.entries().empty() || (epoch && start && *epoch > epochs.entries().back().epoch &&
                                          *start > epochs.entries().back().start_offset);
-        if (!epoch || !start || !rises ||
-            !epochs.assign(static_cast<std::int32_t>(*epoch), *start)) {
+        if (!epoch || !start || !rises || !epochs.assign(*epoch, *start)) {
             return fail(Errc::malformed, "leader epochs that do not rise");
         }
     }

@@ -70,6 +70,7 @@ TEST_CASE("Truncation at the start keeps the epoch of the new start") {
 TEST_CASE("A checkpoint whose epochs do not rise is refused") {
     REQUIRE_FALSE(decode_leader_epochs("0\n2\n1 0\n1 5\n"));
     REQUIRE_FALSE(decode_leader_epochs("0\n2\n1 5\n2 5\n"));
+    REQUIRE_FALSE(decode_leader_epochs("0\n2\n3 0\n4294967297 5\n"));  // 1 in 32 bits
     REQUIRE(decode_leader_epochs("0\n0\n")->entries().empty());
 }
 
