@@ -228,7 +228,7 @@ Status Segment::ensure_indexes(std::int32_t index_interval_bytes) {
     const Status rebuilt = rebuild_indexes(index_interval_bytes);
     if (!rebuilt) {  // the next call begins again
         x_indexes_ready = false;
-        x_found = {};
+        x_found = {.log_bytes = x_found.log_bytes};
     }
     return rebuilt;
 }
@@ -246,7 +246,7 @@ Status Segment::rebuild_indexes(std::int32_t index_interval_bytes) {
 void Segment::note_cut(std::uint64_t size) {
     x_size = size;
     x_synced = false;
-    x_found = {};
+    x_found = {.log_bytes = std::min(x_found.log_bytes, size)};
     if (x_damage && x_damage->position >= size) {
         x_damage.reset();
     }

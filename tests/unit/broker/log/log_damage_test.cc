@@ -206,6 +206,22 @@ TEST_CASE("Old records are checked although their segment has just been written 
     REQUIRE(replica.consume(kEnd + 1, max_bytes) == kEnd + 10);
 }
 
+TEST_CASE("Records of an earlier process are checked after a truncation too", "[damage]") {
+    World world;
+    auto log = world.open({});
+    const Bytes batch = make_batch({.timestamp = world.loop.wall_now().millis});
+    for (int i = 0; i < 3; ++i) {
+        REQUIRE(append(*log, batch).ok());
+    }
+    world.settle();
+    log.reset();
+    log = world.open({});
+    REQUIRE(world.truncate(*log, 2));
+    REQUIRE(append(*log, batch).ok());
+    REQUIRE(Reader(*log).read({1, 3, 1 << 20, true})->needs_check);
+    REQUIRE_FALSE(Reader(*log).read({2, 3, 1 << 20, true})->needs_check);
+}
+
 TEST_CASE("Damage in a segment that has just been closed is found", "[damage]") {
     Replica replica;
     REQUIRE(append(*replica.log, make_batch()).ok());
