@@ -20,7 +20,8 @@ class GiveUp {
     Result<GivenUp> run() {
         TRY(find_segment());
         if (!x_order.is_dry_run) {
-            x_output = TRY(create(x_output_path));
+            x_output = TRY(open_for_broker(x_files, x_order.directory, x_output_path,
+                                           runtime::OpenMode::truncate));
         }
         const Status copied = copy_intact_batches();
         if (x_output) {
@@ -32,10 +33,6 @@ class GiveUp {
 
  private:
     std::string path_of(std::string_view name) const { return runtime::join_path(x_folder, name); }
-
-    Result<std::unique_ptr<runtime::File>> create(const std::string& path) const {
-        return open_for_broker(x_files, x_order.directory, path, runtime::OpenMode::truncate);
-    }
 
     Result<std::int64_t> checkpoint(std::string_view name) const {
         auto all =
@@ -151,9 +148,8 @@ class GiveUp {
         const std::string swap = x_path + std::string(kSwapSuffix);
         TRY(x_output->sync_data());
         x_list.sizes[x_order.base_offset] = x_size;
-        const auto list = TRY(create(path_of(kSegmentListFile)));
-        TRY(list->write_at(0, as_bytes(encode_segment_list(x_list))));
-        TRY(list->sync_data());
+        TRY(replace_for_broker(x_files, x_order.directory, path_of(kSegmentListFile),
+                               encode_segment_list(x_list)));
         for (const std::string_view suffix : {kOffsetIndexSuffix, kTimeIndexSuffix}) {
             TRY(ignore_missing(
                 x_files.remove(path_of(segment_file_name(x_order.base_offset, suffix)))));

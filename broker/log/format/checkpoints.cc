@@ -108,6 +108,16 @@ Result<std::unique_ptr<runtime::File>> open_for_broker(runtime::FileSystem& file
     return file;
 }
 
+Status replace_for_broker(runtime::FileSystem& files, const std::string& directory,
+                          const std::string& path, std::string_view text) {
+    const std::string beside = path + ".tmp";
+    const auto file = TRY(open_for_broker(files, directory, beside, runtime::OpenMode::truncate));
+    TRY(file->write_at(0, as_bytes(text)));
+    TRY(file->sync_data());
+    TRY(files.rename(beside, path));
+    return files.sync_directory(runtime::parent_of(path));
+}
+
 Result<StoredSuspects> read_suspects(runtime::FileSystem& files, const std::string& directory) {
     const std::string path = runtime::join_path(directory, kSuspectFile);
     const auto bytes = files.read_file(path, kCheckpointBytesMax);
@@ -148,12 +158,7 @@ Status add_suspects(runtime::FileSystem& files, const std::string& directory,
     for (const TopicPartition& partition : partitions) {
         suspects.insert_or_assign(partition, 0);
     }
-    const std::string beside = path + ".tmp";
-    const auto file = TRY(open_for_broker(files, directory, beside, runtime::OpenMode::truncate));
-    TRY(file->write_at(0, as_bytes(encode_offset_checkpoint(suspects))));
-    TRY(file->sync_data());
-    TRY(files.rename(beside, path));
-    return files.sync_directory(directory);
+    return replace_for_broker(files, directory, path, encode_offset_checkpoint(suspects));
 }
 
 std::string encode_partition_metadata(const kafka::Uuid& topic_id) {

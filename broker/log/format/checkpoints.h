@@ -60,6 +60,9 @@ Result<std::unique_ptr<runtime::File>> open_for_broker(runtime::FileSystem& file
                                                        const std::string& directory,
                                                        const std::string& path,
                                                        runtime::OpenMode mode);
+// Replaces a file atomically and durably, with that owner and mode.
+Status replace_for_broker(runtime::FileSystem& files, const std::string& directory,
+                          const std::string& path, std::string_view text);
 
 struct StoredSuspects {
     OffsetCheckpoint partitions;

@@ -553,6 +553,20 @@ TEST_CASE("Records that are given up leave the bounds of the log and all other r
     REQUIRE(own.damaged().empty());
 }
 
+TEST_CASE("A full disk does not empty the list of segments while records are given up") {
+    Replica own;
+    own.end(true);
+    own.zero_batch(12);
+    const Bytes list = own.files.contents("/logs/t-0/millrace-segments");
+    own.files.set_fault([](std::string_view operation, const std::string& path) {
+        return operation == "write" && path.contains("millrace-segments")
+                   ? std::optional(Error{Errc::disk_full, "full"})
+                   : std::nullopt;
+    });
+    REQUIRE(give_up_records(own.files, {"/logs", "t-0", 10}).error().code == Errc::disk_full);
+    REQUIRE(own.files.contents("/logs/t-0/millrace-segments") == list);
+}
+
 TEST_CASE("A batch whose offset the damage has turned into zero is given up too") {
     Replica own;
     own.end(true);
