@@ -248,6 +248,9 @@ Result<std::vector<DirectoryEntry>> MemoryFileSystem::list(const std::string& di
 }
 
 Status MemoryFileSystem::make_directories(const std::string& path) {
+    if (std::exchange(x_refuses_directory, false)) {
+        return fail(Errc::disk_full, "no room for " + path);
+    }
     for (std::string at = path; at != "/" && at != "."; at = parent_of(at)) {
         if (x_files.contains(at)) {
             return fail(Errc::io_error, at + " is a file");

@@ -38,6 +38,9 @@ class MemoryFileSystem : public runtime::FileSystem {
         std::function<std::optional<Error>(std::string_view operation, const std::string& path)>;
     void set_fault(Fault fault) { x_fault = std::move(fault); }
 
+    // The next make_directories fails with disk_full.
+    void refuse_next_directory() { x_refuses_directory = true; }
+
     // is_present fails with io_error whenever this returns true.
     using InspectionFault = std::function<bool(const std::string& path)>;
     void set_inspection_fault(InspectionFault fault) { x_inspection_fault = std::move(fault); }
@@ -87,6 +90,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     std::shared_ptr<std::set<std::string>> x_locked = std::make_shared<std::set<std::string>>();
     std::uint64_t x_generation = 0;  // goes up at a crash
     Fault x_fault;
+    bool x_refuses_directory = false;
     InspectionFault x_inspection_fault;
     Calls x_calls;
     bool x_is_cold = false;

@@ -15,15 +15,14 @@ constexpr events::Kind kReplicaSetAside{"replica_set_aside", "log", LogLevel::wa
                                         events::Weight::loss};
 
 // A directory of that name that was not loaded has been put here since the start. Its records are
-// kept under the stray name. Returns whether that has happened.
-Result<bool> make_log_folder(runtime::FileSystem& files, const std::string& folder,
-                             const std::string& stray) {
-    const bool is_taken = TRY(files.is_present(folder)) && !TRY(files.list(folder)).empty();
-    if (is_taken) {
+// kept under the stray name, and `was_taken` is set. A full disk repeats the call.
+Status make_log_folder(runtime::FileSystem& files, const std::string& folder,
+                       const std::string& stray, bool& was_taken) {
+    if (TRY(files.is_present(folder)) && !TRY(files.list(folder)).empty()) {
         TRY(files.rename(folder, stray));
+        was_taken = true;
     }
-    TRY(files.make_directories(folder));
-    return is_taken;
+    return files.make_directories(folder);
 }
 
 }  // namespace
@@ -85,9 +84,8 @@ Result<PartitionLog*> DirectoryLogs::create(Kind kind, const TopicPartition& par
                 release(x_home.check_online());
             });
         }
-        return queue.run([folder, stray, was_taken](runtime::FileSystem& files) -> Status {
-            *was_taken = TRY(make_log_folder(files, folder, stray));
-            return {};
+        return queue.run([folder, stray, was_taken](runtime::FileSystem& files) {
+            return make_log_folder(files, folder, stray, *was_taken);
         });
     };
     LogContext context = x_home.log_context();

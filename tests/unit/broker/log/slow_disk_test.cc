@@ -127,8 +127,14 @@ TEST_CASE("A log is created only after an earlier one of its name has been renam
 TEST_CASE("A directory that appears while the broker runs is set aside, not overwritten") {
     Serving world;
     world.files.put("/logs/u-0/00000000000000000000.log", make_batch());
+    if (GENERATE(false, true)) {
+        world.files.refuse_next_directory();
+    }
     REQUIRE(world.directory->create(partition_of("u"), std::nullopt));
-    world.settle();
+    for (int second = 0; second < 3; ++second) {
+        world.settle();
+        world.loop.advance(1s);
+    }
     REQUIRE(world.directory->space().stray_count == 1);
     world.files.set_fault(nullptr);
     const std::string stray = world.files.list("/logs")->back().name;
