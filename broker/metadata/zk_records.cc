@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "lib/base/ip_address.h"
 #include "lib/base/json.h"
@@ -77,7 +78,7 @@ std::optional<std::vector<std::int32_t>> broker_list(const ParsedJson& json) {
     std::vector<std::int32_t> ids;
     for (const ParsedJson& each : json) {
         const std::optional<std::int64_t> id = number(each);
-        if (!id) {
+        if (!id || !std::in_range<std::int32_t>(*id)) {
             return std::nullopt;
         }
         ids.push_back(static_cast<std::int32_t>(*id));

@@ -76,6 +76,7 @@ TEST_CASE("a topic of an old tool has no id, a reassigned one has changes under 
     REQUIRE(moving->partitions.at(0).adding == std::vector<std::int32_t>{2});
     REQUIRE(moving->partitions.at(0).removing == std::vector<std::int32_t>{1});
     REQUIRE_FALSE(decode_topic(as_bytes(R"({"version":1,"partitions":{"x":[2]}})")));
+    REQUIRE_FALSE(decode_topic(as_bytes(R"({"version":1,"partitions":{"0":[4294967297]}})")));
     REQUIRE_FALSE(decode_topic(as_bytes(R"({"topic_id":null,"partitions":{"0":[2]}})")));
     REQUIRE(decode_topic(as_bytes(R"({"version":1,"partitions":{"0":[2]}}})")));
 }
