@@ -8,7 +8,6 @@
 #include <array>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 
 #include "cli/container/container_plan.h"
 #include "cli/container/volume_search.h"
@@ -83,7 +82,8 @@ Status prepare_folders(const ContainerPlan& plan) {
         }
     }
     if (!plan.server_id.empty() && !plan.data.empty() && !fs::exists(plan.data.front() + "/myid")) {
-        std::ofstream(plan.data.front() + "/myid") << plan.server_id << '\n';
+        return runtime::make_posix_file_system()->replace_file(plan.data.front() + "/myid",
+                                                               as_bytes(plan.server_id + '\n'));
     }
     return {};
 }

@@ -212,6 +212,15 @@ def check_unused_data(checks, root, folder):
     checks.equal("the volume is as it was", [(path.name, path.stat().st_uid) for path in folder.iterdir()], [("old", 0)])
 
 
+def check_interrupted_id(checks, root, folder):
+    """A later start writes myid only if it is missing, so an empty one would stay."""
+    folder.mkdir()
+    shown = root.run("bash", "-c", "trap '' XFSZ; ulimit -f 0; exec /docker-entrypoint.sh", mounts=[(folder, "/var/lib/zookeeper/data")],
+                     seconds=SECONDS, environment={"PATH": "/usr/bin", "ZOOKEEPER_CLIENT_PORT": "2181", "ZOOKEEPER_SERVER_ID": "1"})
+    checks.check("a failed write of myid is reported, and leaves none",
+                 shown.returncode == 1 and "myid" in shown.stdout and not (folder / "myid").exists(), shown.stdout)
+
+
 class Case:
     """The services of one compose file."""
 
@@ -303,6 +312,7 @@ def main():
         check_root_certificates(checks, root)
         check_kerberos(checks, root)
         check_unused_data(checks, root, folder / "unused")
+        check_interrupted_id(checks, root, folder / "interrupted")
         for number, (what, services) in enumerate(CASES.items()):
             case = Case(root, configs, services, folder / f"case{number}")
             case.start()
