@@ -47,6 +47,15 @@ TEST_CASE("A first segment that was replaced before a loss of power is missed if
     REQUIRE(own.damaged() == Bases{0});
 }
 
+TEST_CASE("A backup learns that a compaction has relied on all that was committed") {
+    Replica own;
+    own.assign(true, false);
+    begin_compaction(own, 10, 700);
+    own.settle();
+    REQUIRE(own.log().high_watermark() > 10);
+    REQUIRE(own.log().compactions().highest_end == own.log().high_watermark());
+}
+
 TEST_CASE("The cleaner's checkpoint is never ahead of the list of segments") {
     Replica own;
     own.fill(GENERATE(0, 1000));
