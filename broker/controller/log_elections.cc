@@ -119,8 +119,10 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
         events::Event event = passed_over(at, next.leader, decision.isr.front());
         if (std::ranges::count(partition.state->isr, decision.isr.front()) == 0) {
             event.kind.weight = events::Weight::loss;
+            // The end of a crashed leader's log may be longer without being committed.
             event.what +=
-                "; records that were committed after the new leader left the ISR are lost";
+                "; if that broker has lost data, the records that were committed after the new "
+                "leader left the ISR are lost";
         }
         context.emit(std::move(event));
     }

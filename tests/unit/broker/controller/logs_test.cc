@@ -411,6 +411,7 @@ TEST_CASE("a follower that asks for a comparison leads only if it has the leader
     host.take(host.controller.alter_partition(ControlToken(1), request));
     REQUIRE(cluster.elected() == Ids{has_diverged ? 1 : 2});
     REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() == -1);
+    REQUIRE((host.reported("if that broker has lost data") > 0) == !has_diverged);
 }
 
 TEST_CASE("a suspect that has lost all that retention had left gives way to a longer log") {
