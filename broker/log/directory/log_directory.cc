@@ -283,7 +283,7 @@ bool LogDirectory::is_assigned(const PartitionLog& log) const {
     return knows_assignment() && x_state->options().is_assigned(log);
 }
 std::size_t LogDirectory::unassigned_count() const {
-    return x_state->retention.unassigned_count();
+    return x_state->retention.count_unassigned();
 }
 void LogDirectory::check_retention() {
     x_state->retention.check();
@@ -407,6 +407,7 @@ void LogDirectory::start() {
         [&state] { state.checkpoints().save(std::array{kSuspectFile, kHighWatermarkFile}); });
     state.checkpoints().save_postponed();
     state.scrub.start();
+    state.retention.start();
     state.every(kFlushCheckMs, kFlushCheckMs, [&state] { state.check_every_second(); });
     const std::int64_t idle_ms = to_millis(FileWriter::kIdleTime);
     state.every(idle_ms, idle_ms, [&state] { state.writer().close_idle_files(); });

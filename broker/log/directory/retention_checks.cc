@@ -17,6 +17,17 @@ bool is_occupied(const PartitionLog& log) {
 
 }  // namespace
 
+void RetentionChecks::start() {
+    for (const auto& [partition, log] : x_logs) {
+        x_doubted.insert(partition);
+    }
+}
+
+bool RetentionChecks::is_unassigned(const TopicPartition& partition) const {
+    const auto log = x_logs.find(partition);
+    return log != x_logs.end() && !x_options.is_assigned(*log->second);
+}
+
 void RetentionChecks::check() {
     x_is_due = true;
     resume();
@@ -25,8 +36,7 @@ void RetentionChecks::check() {
 // The orders to create and to delete a log do not arrive together with the metadata.
 void RetentionChecks::warn_of_unassigned() {
     std::erase_if(x_unassigned, [this](const auto& noted) {
-        const auto log = x_logs.find(noted.first);
-        if (log == x_logs.end() || x_options.is_assigned(*log->second)) {
+        if (!is_unassigned(noted.first)) {
             return true;
         }
         if (x_loop.now() - noted.second < kMetadataDelayMax) {
@@ -35,9 +45,13 @@ void RetentionChecks::warn_of_unassigned() {
         log_limited(LogLevel::warning, "log", x_loop.now(),
                     "{} is not assigned to this broker, and retention leaves it alone; create its "
                     "topic again, or remove the directory while the broker is stopped",
-                    log->second->directory());
+                    x_logs.at(noted.first)->directory());
+        x_doubted.insert(noted.first);
         return true;
     });
+    if (x_options.knows_assignment()) {
+        std::erase_if(x_doubted, [this](const auto& noted) { return !is_unassigned(noted); });
+    }
 }
 
 void RetentionChecks::resume() {
@@ -54,12 +68,23 @@ void RetentionChecks::resume() {
     }
 }
 
-std::size_t RetentionChecks::unassigned_count() const {
+// It notes the logs too, because retention may run rarely or never.
+std::size_t RetentionChecks::count_unassigned() {
     if (!x_options.knows_assignment()) {
         return 0;
     }
-    return static_cast<std::size_t>(std::ranges::count_if(
-        x_logs, [this](const auto& log) { return !x_options.is_assigned(*log.second); }));
+    std::size_t count = 0;
+    for (const auto& [partition, log] : x_logs) {
+        if (x_options.is_assigned(*log)) {
+            continue;
+        }
+        if (x_doubted.contains(partition)) {
+            ++count;
+        } else {
+            x_unassigned.try_emplace(partition, x_loop.now());
+        }
+    }
+    return count;
 }
 
 bool RetentionChecks::is_eligible(const PartitionLog& log) {

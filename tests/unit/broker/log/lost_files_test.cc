@@ -465,6 +465,25 @@ TEST_CASE("A log is called unassigned only if the metadata stays without it") {
     REQUIRE(log.text().contains("is not assigned to this broker") == !is_assigned);
 }
 
+TEST_CASE("A log that is being created or deleted is not counted as unassigned") {
+    Disk disk;
+    disk.fill(5);
+    disk.stop(true);
+    bool is_assigned = false;
+    disk.options.is_assigned = [&](const PartitionLog&) { return is_assigned; };
+    disk.start();
+    disk.directory->start();
+    REQUIRE(disk.directory->create(partition_of("new"), std::nullopt));
+    REQUIRE(disk.directory->unassigned_count() == 1);  // the one that was loaded
+    is_assigned = true;
+    disk.loop.advance(2s);
+    is_assigned = false;
+    REQUIRE(disk.directory->unassigned_count() == 0);
+    disk.settle();
+    disk.loop.advance(12s);  // before the first check of retention
+    REQUIRE(disk.directory->unassigned_count() == 2);
+}
+
 TEST_CASE("A stray log outlives delays and restarts, and is counted until a person removes it") {
     Disk disk;
     disk.fill(15);
