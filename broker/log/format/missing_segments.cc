@@ -54,6 +54,7 @@ class CensusTaker {
         for (const auto& entry : entries) {
             note(entry);
         }
+        x_facts.deleted_by_kafka.merge(find_deletions_by_kafka(entries));
         if (x_census.has_list_file) {
             if (auto list = decode_segment_list(TRY(read(kSegmentListFile)))) {
                 x_census.list = x_list = *std::move(list);
@@ -136,6 +137,15 @@ class CensusTaker {
     // Whether a broker was deleting a segment that began in [first, end).
     bool has_deleted(std::int64_t first, std::int64_t end) const {
         return x_facts.deleted.lower_bound(first) != x_facts.deleted.lower_bound(end);
+    }
+
+    // Whether another broker may have merged the listed segments below `next` into this one.
+    bool may_have_merged(std::int64_t base_offset, std::int64_t next) const {
+        const auto& by_kafka = x_facts.deleted_by_kafka;
+        return x_facts.cleaned_to > std::max(x_list.cleaned_to, base_offset) ||
+               (x_facts.deleted.contains(base_offset) &&
+                (has_deleted(std::clamp(x_list.cleaned_to, base_offset + 1, next), next) ||
+                 by_kafka.upper_bound(base_offset) != by_kafka.lower_bound(next)));
     }
 
     SegmentSizes listed_in(std::int64_t first, std::int64_t end) const {
@@ -231,11 +241,7 @@ class CensusTaker {
             x_census.complete.insert(before);
             return {};
         }
-        // Another broker may have merged the listed segments into the one before them.
-        const bool may_be_merged =
-            x_facts.cleaned_to > std::max(x_list.cleaned_to, before) ||
-            (x_facts.deleted.contains(before) &&
-             has_deleted(std::clamp(x_list.cleaned_to, before + 1, next), next));
+        const bool may_be_merged = may_have_merged(before, next);
         if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
@@ -290,6 +296,19 @@ class CensusTaker {
 };
 
 }  // namespace
+
+std::set<std::int64_t> find_deletions_by_kafka(
+    const std::vector<runtime::DirectoryEntry>& entries) {
+    std::set<std::int64_t> bases;
+    for (const auto& entry : entries) {
+        const auto file = entry.name.ends_with(kDeletedSuffix) ? parse_segment_file_name(entry.name)
+                                                               : std::nullopt;
+        if (file && file->suffix == kSnapshotSuffix) {
+            bases.insert(file->base_offset);
+        }
+    }
+    return bases;
+}
 
 Result<SegmentCensus> take_census(runtime::FileSystem& files, const std::string& folder,
                                   const std::vector<runtime::DirectoryEntry>& entries,

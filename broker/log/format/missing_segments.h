@@ -23,7 +23,12 @@ struct FolderFacts {
     std::int64_t cleaned_to = 0;
     std::int64_t synced_end = INT64_MAX;  // from here on a gap is left to recovery
     std::set<std::int64_t> deleted = {};  // the base offsets of .deleted files that are gone now
+    std::set<std::int64_t> deleted_by_kafka = {};  // among them
 };
+
+// The base offsets of the .snapshot.deleted files. Kafka renames the snapshot of a segment that it
+// deletes, while we remove it at once.
+std::set<std::int64_t> find_deletions_by_kafka(const std::vector<runtime::DirectoryEntry>& entries);
 
 struct SegmentCensus {
     SegmentSizes present;

@@ -5,6 +5,7 @@
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/format/file_names.h"
+#include "broker/log/format/missing_segments.h"
 #include "broker/log/segment/segment_walk.h"
 #include "lib/base/log.h"
 
@@ -190,6 +191,7 @@ Result<FolderContent> tidy_folder(LogParts& log, std::int64_t unsynced_from) {
             content.late_txn_indexes.insert(swap->base_offset);
         }
     }
+    content.deleted_by_kafka = find_deletions_by_kafka(entries);
     content.compacted = TRY(settle_interrupted_work(log, entries));
     TRY(remove_torn_snapshots(log, entries, unsynced_from));
     std::set<std::int64_t> logs;

@@ -23,6 +23,7 @@ struct FolderContent {
     // Segments behind which a gap is no lost write: those that have lately taken the place of others,
     // and after adopt_missing_segments also SegmentCensus::complete.
     std::set<std::int64_t> compacted;
+    std::set<std::int64_t> deleted_by_kafka;
     // Segments whose transaction index was changed after the newest snapshot, or by a swap.
     std::set<std::int64_t> late_txn_indexes;
 };

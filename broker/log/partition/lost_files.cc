@@ -151,7 +151,8 @@ Result<SegmentCensus> adopt_missing_segments(LogParts& log, const LoadHints& hin
                          .log_start = hints.log_start_offset,
                          .cleaned_to = hints.cleaned_to.value_or(0),
                          .synced_end = is_synced ? kNoLimit : hints.recovery_point,
-                         .deleted = content.compacted}));
+                         .deleted = content.compacted,
+                         .deleted_by_kafka = content.deleted_by_kafka}));
     log.segments().set_compaction_reach(
         std::max(hints.cleaned_to.value_or(0), census.list ? census.list->cleaned_to : 0));
     for (const auto& [base_offset, size] : census.missing) {

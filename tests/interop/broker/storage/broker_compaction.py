@@ -116,11 +116,14 @@ class Walk:
         self.check("our broker ends in order", self.ours.stop() == 0, self.ours.log_text())
         self.dump()
 
+        checkpoint = self.ours.data / "cleaner-offset-checkpoint"
+        before_java = checkpoint.read_bytes()
         self.java.start()
         self.read("Java's broker on our files")
         self.write("java", "lz4")
         self.wait_compacted("Java's broker compacts on")
         self.java.stop(signal.SIGKILL)
+        checkpoint.write_bytes(before_java)  # as if it had been killed before the end of its compaction
         self.ours.start()
         self.read("our broker on Java's files")
         self.write("ours-last", "none")

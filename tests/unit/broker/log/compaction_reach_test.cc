@@ -1,6 +1,7 @@
 // The list of segments says how far a compaction or a restart has come, whenever the broker stops.
 #include "broker/log/format/checkpoints.h"
 #include "broker/log/partition/compaction.h"
+#include "broker/log/partition/lost_files.h"
 #include "tests/unit/broker/log/listed_replica.h"
 
 namespace compaction_reach_test {
@@ -154,6 +155,24 @@ TEST_CASE("A follower that copies compacted records keeps the leader's reach unt
     own.stop(false);
     own.start();
     REQUIRE(own.log().compaction_reach() == (has_gap && !is_emptied ? 35 : 0));
+}
+
+TEST_CASE("Only a renamed snapshot shows that Kafka has merged a listed segment") {
+    const bool is_merged = GENERATE(false, true);
+    Replica own;
+    own.assign(true, false);
+    own.log().parts().segments().set_compaction_reach(20);
+    REQUIRE(save_segment_list(own.log().parts()));
+    own.end(false);
+    for (const std::int64_t base_offset : {0, 10, 20}) {
+        own.files.put(file_of(base_offset) + ".deleted", own.files.contents(file_of(base_offset)));
+    }
+    if (is_merged) {
+        own.files.put(file_of(10, kSnapshotSuffix) + ".deleted", {});
+    }
+    own.remove_segment(10);
+    own.start();
+    REQUIRE(own.damaged() == (is_merged ? Bases{} : Bases{10}));
 }
 
 TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
