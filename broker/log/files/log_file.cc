@@ -520,6 +520,12 @@ Status LogFile::sync_written() {
     return open.sync_status;
 }
 
+Status LogFile::queue_sync() {
+    return x_queue->run([self = shared_from_this()](runtime::FileSystem&) {
+        return self->x_is_abandoned ? Status{} : as_failed_sync(self->sync_written());
+    });
+}
+
 void LogFile::note_sync() {
     if (const auto descriptor = find_descriptor()) {
         descriptor->is_unsynced = false;

@@ -87,6 +87,8 @@ class LogFile final : public runtime::File, public std::enable_shared_from_this<
     Status sync_data() override;
     // Syncs what is written. A file that the log has dropped meanwhile needs no sync. Blocks.
     Status sync_written();
+    // Queues such a sync. Later operations of the queue follow it.
+    Status queue_sync();
     // Notes that a sync of the file, or of its file system, begins.
     void note_sync();
 

@@ -76,8 +76,13 @@ Status cut_files(LogParts& log, TruncationPlan plan) {
     log.producers().replace(std::move(plan.producers));
     log.producers().forget_deleted_damage();
     TRY(set_inherited_reach(log, std::min(log.doubts().inherited_reach, new_end)));
-    return log.producers().remove_snapshots(
-        [&](std::int64_t offset) { return !plan.snapshots.contains(offset); });
+    bool has_cut_snapshot = false;
+    TRY(log.producers().remove_snapshots([&](std::int64_t offset) {
+        has_cut_snapshot |= offset > new_end;
+        return !plan.snapshots.contains(offset);
+    }));
+    // After a loss of power it would pass for a snapshot of the records that follow.
+    return has_cut_snapshot ? log.queue()->sync_folder() : Status{};
 }
 
 }  // namespace

@@ -309,6 +309,8 @@ Status Segment::take_cut(const Segment& cut) {
     TRY(x_time_index.file().take_cut(cut.x_time_index.file()));
     TRY(x_txn_index.truncate(cut.x_txn_index.count()));
     TRY(x_log->truncate(cut.x_size));
+    // A loss of power could otherwise leave a cut batch before later ones, whose epoch would hide it.
+    TRY(cut.x_size < x_size ? x_log->queue_sync() : Status{});
     note_cut(cut.x_size);
     x_largest = cut.x_largest;
     x_first_timestamp = cut.x_first_timestamp;

@@ -80,6 +80,21 @@ TEST_CASE("A truncation changes nothing until a thread has planned it") {
     }
 }
 
+TEST_CASE("A truncation is durable before other records are written in the place of the cut ones") {
+    Serving world;
+    world.log().truncate_to(19, [](const Status& cut) { REQUIRE(cut); });
+    world.settle();
+    REQUIRE(append(world.log(), make_batch(), 5).first_offset == 19);
+    world.settle();
+    world.files.set_fault(nullptr);
+    world.directory.reset();
+    world.files.crash();
+    REQUIRE_FALSE(world.files.exists("/logs/t-0/00000000000000000020.snapshot"));
+    world.start();
+    // The cut record would be back, and a disk could mix its sectors with those of later records.
+    REQUIRE((world.log().log_end_offset() == 19 || world.log().epochs().epoch_at(19) == 5));
+}
+
 TEST_CASE("A stop cancels a truncation that is being planned") {
     Serving world;
     world.disk.hold(world.directory->threads().reads);
