@@ -84,8 +84,16 @@ void ProducerHistory::forget_deleted_damage() {
 
 bool ProducerHistory::is_reloading(const BatchHeader& batch) {
     const ProducerEntry* producer = x_state.find(batch.producer_id);
-    if (!x_unloaded_end || producer == nullptr || producer->epoch != batch.producer_epoch ||
+    if (producer == nullptr || producer->epoch != batch.producer_epoch ||
         producer->batches.empty()) {
+        return false;
+    }
+    // The batch may follow one that damage hides until the repair.
+    if (const std::int64_t last = producer->batches.back().last_offset;
+        last < x_state.last_unread() && !x_log.life().is_only_replica() && has_damage_from(last)) {
+        return true;
+    }
+    if (!x_unloaded_end) {
         return false;
     }
     const std::int64_t end = *x_unloaded_end;

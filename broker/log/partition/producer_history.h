@@ -67,8 +67,8 @@ class ProducerHistory {
 
     // Below this offset the state knows only the last batch of each producer.
     void set_unloaded_end(std::int64_t offset) { x_unloaded_end = offset; }
-    // Whether a batch that is out of sequence may repeat one that is not loaded. A thread then
-    // loads those, and the producer must send its batch again.
+    // Whether a batch that is out of sequence may repeat or follow one that is not loaded. A thread
+    // or a repair then loads those, and the producer must send its batch again.
     bool is_reloading(const BatchHeader& batch);
 
     // These are the snapshots that a start has found to be usable.

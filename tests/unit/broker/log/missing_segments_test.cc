@@ -339,6 +339,22 @@ TEST_CASE("A producer that repeats a batch of a missing segment waits for the re
                              : last.duplicate));
 }
 
+TEST_CASE("A producer whose last batch is damaged waits for the repair") {
+    Replica own;
+    const auto batch = [](int sequence) { return make_batch({}, {5, 0, sequence}); };
+    REQUIRE((append(own.log(), batch(0), 5).ok() && append(own.log(), batch(1), 5).ok()));
+    own.fill(8);
+    own.end(true);
+    own.remove("/logs/t-0", ".snapshot");
+    own.zero_batch(36);
+    own.start();
+    const bool is_only_replica = GENERATE(false, true);
+    own.assign(false, is_only_replica);
+    REQUIRE(append(own.log(), batch(2), 7).error ==
+            (is_only_replica ? kafka::ErrorCode::out_of_order_sequence_number
+                             : kafka::ErrorCode::request_timed_out));
+}
+
 TEST_CASE("The repair of a first segment keeps the producers that only its snapshot knew") {
     Replica own;
     Replica other;
