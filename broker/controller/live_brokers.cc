@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/controller/staying_replicas.h"
 #include "broker/events/event.h"
 #include "broker/metadata/zk_paths.h"
 
@@ -112,8 +113,7 @@ void LiveBrokers::remove_dead_brokers() {
                     interrupted->forget(id);
                     x_partitions.tell_leader(id, at);
                 }
-                auto& partitions = x_context.state.topic(at.topic)->partitions;
-                partitions.at(at.partition.value()).read_asked_in_epoch = -1;
+                forget_whole_read(x_context, at);
                 x_context.dirty.insert(at.topic);
             }
         }
@@ -126,6 +126,7 @@ void LiveBrokers::remove_dead_brokers() {
             if (LogComparison* comparison = x_context.state.comparison(at)) {
                 comparison->forget(id);
             }
+            forget_whole_read(x_context, at);
         }
         x_context.state.brokers.erase(id);
         x_context.state.forget_offline(id);

@@ -36,6 +36,10 @@ bool may_remove_replicas(ControlContext& context, const kafka::TopicPartition& a
     return false;
 }
 
+void forget_whole_read(ControlContext& context, const kafka::TopicPartition& at) {
+    context.state.topic(at.topic)->partitions.at(at.partition.value()).read_asked_in_epoch = -1;
+}
+
 bool has_unfinished_reads(const kafka::OffsetForLeaderEpochResponse& response) {
     return !unfinished_reads(response).empty();
 }

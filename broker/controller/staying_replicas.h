@@ -13,6 +13,8 @@ inline constexpr std::int32_t kWholeReadEpoch = -3;
 // Returns whether the reassignment may end with this leader. If not, the leader is being asked.
 bool may_remove_replicas(ControlContext& context, const kafka::TopicPartition& at,
                          PartitionInfo& partition, std::int32_t next_leader);
+// The order may have been lost with a broker's connection, and is given again.
+void forget_whole_read(ControlContext& context, const kafka::TopicPartition& at);
 
 bool has_unfinished_reads(const kafka::OffsetForLeaderEpochResponse& response);
 

@@ -62,6 +62,22 @@ struct World : Cluster {
 
 }  // namespace
 
+TEST_CASE("the replica that stays is asked again for its log after it has died") {
+    World world;
+    world.silent = {3};
+    REQUIRE(world.ask({{at(0), Ids{3}}}) == "t-0:NONE");
+    world.change_state("t", 0, [](PartitionState& state) { state.isr = {2}; });
+    world.run();
+    world.kill(3);
+    world.run();
+    world.silent.clear();
+    world.start(3);
+    world.run();
+    world.join("t", 0, 3);
+    world.run();
+    REQUIRE(world.assignment() == PartitionAssignment{{3}, {}, {}});
+}
+
 TEST_CASE("replicas are added first, and the old ones go when the new ones are in sync") {
     World world;
     const std::int32_t epoch = world.state().leader_epoch;
