@@ -52,9 +52,11 @@ int TieredStarts::falls(const std::string& machine, const Partition& partition) 
 bool TieredStarts::has_begun_inside_batch(const std::string& machine, const Replica& before,
                                           broker::log::PartitionLog& log) const {
     using enum broker::log::MirrorRole;
-    if (log.config().mirror == none || log.config().mirror == restoring ||
-        before.start != before.end) {
+    if (log.config().mirror == none || before.start != before.end) {
         return false;
+    }
+    if (log.config().mirror == restoring) {
+        return true;  // the restore raises the start before it ends, which its checks verify
     }
     std::int64_t end_of_first_batch = -1;
     x_world.disk(machine).observe([&] {
