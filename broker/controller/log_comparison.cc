@@ -21,6 +21,12 @@ void prefer_emptied_logs(std::map<std::int32_t, std::optional<LogEnd>>& ends) {
     }
 }
 
+// A member that retention has emptied has no epoch, but may be the latest: it stays in the ISR as
+// one that does not tell. Any other replica without an epoch is an empty log that ends there.
+std::optional<LogEnd> comparable(const std::optional<LogEnd>& end) {
+    return end && end->epoch < 0 && end->offset > 0 ? std::nullopt : end;
+}
+
 }  // namespace
 
 const LogComparison::Reply& LogComparison::ask(const Query& query, Decision& decision) {
@@ -38,14 +44,8 @@ LogComparison::Reply* LogComparison::find(const Query& query) {
 }
 
 void LogComparison::answered(const Query& query, std::optional<LogEnd> end, bool is_suspect) {
-    is_suspect = is_suspect || x_is_restored;
-    // Without an epoch, as after retention has taken every record, an offset cannot be compared. A suspect log may be
-    // so because it has lost all that came later: it is taken for an empty one that ends there.
-    if (end && end->epoch < 0 && end->offset > 0 && !is_suspect) {
-        end.reset();
-    }
     if (Reply* reply = find(query)) {
-        *reply = {Reply::State::answered, end, is_suspect};
+        *reply = {Reply::State::answered, end, is_suspect || x_is_restored};
     }
 }
 
@@ -109,8 +109,9 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         const Reply& reply = ask({id, x_leader_epoch}, decision);
         waits = waits || reply.state == Reply::State::awaited;
         if (reply.state == Reply::State::answered) {
-            ends[id] = reply.end;
-            (are_all_members || std::ranges::count(isr, id) > 0 ? members : others).push_back(id);
+            const bool is_member = are_all_members || std::ranges::count(isr, id) > 0;
+            ends[id] = is_member && !reply.is_suspect ? comparable(reply.end) : reply.end;
+            (is_member ? members : others).push_back(id);
         } else {
             silent.push_back(id);
         }

@@ -423,6 +423,15 @@ TEST_CASE("a suspect that has lost all that retention had left gives way to a lo
     REQUIRE(cluster.elected() == Ids{2});
 }
 
+TEST_CASE("a replica that retention has emptied keeps the offsets of a suspect without records") {
+    const Ids own = GENERATE(Ids{}, Ids{-1}, Ids{1});
+    Outage cluster({1});
+    cluster.logs = {{1, own}, {2, {-1, -1}}, {3, {-1, -1, -1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{own == Ids{1} ? 1 : 3});
+}
+
 TEST_CASE("a suspect member of the ISR waits for nobody when another member is sure of its log") {
     Outage cluster({1, 2});
     cluster.logs = {{1, {1}}, {2, {1, 1}}};
