@@ -141,11 +141,18 @@ class CensusTaker {
 
     // Whether another broker may have merged the listed segments below `next` into this one.
     bool may_have_merged(std::int64_t base_offset, std::int64_t next) const {
-        const auto& by_kafka = x_facts.deleted_by_kafka;
         return x_facts.cleaned_to > std::max(x_list.cleaned_to, base_offset) ||
                (x_facts.deleted.contains(base_offset) &&
-                (has_deleted(std::clamp(x_list.cleaned_to, base_offset + 1, next), next) ||
-                 by_kafka.upper_bound(base_offset) != by_kafka.lower_bound(next)));
+                has_deleted(std::clamp(x_list.cleaned_to, base_offset + 1, next), next));
+    }
+
+    // The last segment below `next` that Kafka has merged into this one, or else this one.
+    std::int64_t last_merged_by_kafka(std::int64_t base_offset, std::int64_t next) const {
+        const auto& by_kafka = x_facts.deleted_by_kafka;
+        const auto end = by_kafka.lower_bound(next);
+        return end != by_kafka.begin() && x_facts.deleted.contains(base_offset)
+                   ? std::max(base_offset, *std::prev(end))
+                   : base_offset;
     }
 
     SegmentSizes listed_in(std::int64_t first, std::int64_t end) const {
@@ -245,7 +252,9 @@ class CensusTaker {
         if (!has_listed_size || may_be_merged) {
             lost.clear();
         }
-        if (is_listed && !may_be_merged) {
+        const std::int64_t last_merged = last_merged_by_kafka(before, next);
+        lost.erase(lost.begin(), lost.upper_bound(last_merged));
+        if (is_listed && !may_be_merged && last_merged == before) {
             check_size(before, next);
         }
         const std::int64_t cleaned_to = std::max(x_facts.cleaned_to, x_list.cleaned_to);

@@ -175,6 +175,22 @@ TEST_CASE("Only a renamed snapshot shows that Kafka has merged a listed segment"
     REQUIRE(own.damaged() == (is_merged ? Bases{} : Bases{10}));
 }
 
+TEST_CASE("A merge by Kafka does not hide the loss of the segment behind it") {
+    Replica own;
+    own.assign(true, false);
+    own.log().parts().segments().set_compaction_reach(20);
+    REQUIRE(save_segment_list(own.log().parts()));
+    own.end(false);
+    for (const std::int64_t base_offset : {0, 10}) {
+        own.files.put(file_of(base_offset) + ".deleted", own.files.contents(file_of(base_offset)));
+    }
+    own.files.put(file_of(10, kSnapshotSuffix) + ".deleted", {});
+    own.remove_segment(10);
+    own.remove_segment(20);
+    own.start();
+    REQUIRE(own.damaged() == Bases{20});
+}
+
 TEST_CASE("An empty list of segments deletes no record, since Kafka may have run after it") {
     const bool is_clean = GENERATE(false, true);
     Replica own;
