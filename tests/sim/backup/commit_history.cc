@@ -106,7 +106,8 @@ void CommitHistory::look(const std::string& machine, broker::server::Node& node)
     const Instant now = x_world.now();
     if (node.controller() != nullptr && node.controller()->core().is_active()) {
         const std::int64_t at_start = x_world.wall_millis(machine) - to_millis(now.since_start);
-        x_controllers.try_emplace(at_start, Period{now}).first->second.to = now;
+        const std::pair term{at_start, node.controller()->core().epoch()};
+        x_controllers.try_emplace(term, Period{now}).first->second.to = now;
     }
     if (node.replicas() == nullptr) {
         return;
@@ -189,8 +190,8 @@ void CommitHistory::inherit(const Place& place, const std::map<std::int64_t, Byt
 
 std::vector<Period> CommitHistory::when_controller_read(std::int64_t wall_millis) const {
     std::vector<Period> periods;
-    for (const auto& [at_start, term] : x_controllers) {
-        const Instant from{std::chrono::milliseconds(wall_millis - at_start)};
+    for (const auto& [controller, term] : x_controllers) {
+        const Instant from{std::chrono::milliseconds(wall_millis - controller.first)};
         if (from + 1ms >= term.from && from <= term.to) {
             periods.push_back({from, from + 1ms});
         }

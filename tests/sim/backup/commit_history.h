@@ -85,7 +85,8 @@ class CommitHistory {
     World& x_world;
     const CommitHistory* x_twin = nullptr;  // leaders may take its records from the bucket
     std::map<Place, PartitionPast> x_partitions;
-    std::map<std::int64_t, Period> x_controllers;  // by what their clocks showed at the start
+    // The terms, by what the controller's clock showed at the start of the world and by its epoch.
+    std::map<std::pair<std::int64_t, std::int32_t>, Period> x_controllers;
 };
 
 // What a consumer with read_committed gets from these batches.

@@ -81,7 +81,9 @@ bool RemovalChecks::is_expired(const std::string& broker, const StoredSegment& s
     }
     std::uint64_t bytes_behind = unwritten_bytes;
     for (const StoredSegment& other : stored_segments(x_world.disk(broker), segment.directory)) {
-        bytes_behind += other.base_offset > segment.base_offset ? other.file->bytes.size() : 0;
+        if (other.base_offset > segment.base_offset && !other.is_replaced()) {
+            bytes_behind += other.file->bytes.size();
+        }
     }
     return std::cmp_greater_equal(bytes_behind, x_retention.bytes);
 }

@@ -19,6 +19,8 @@ struct StoredSegment {
     SimDisk::InodePtr file;
 
     std::string path() const { return directory + "/" + name; }
+    // A repair keeps the former file, which is no part of the log.
+    bool is_replaced() const { return name.contains(".replaced-"); }
     // The batches whose checksums hold, also those behind a damaged stretch.
     std::vector<kafka::BatchView> batches() const;
 };

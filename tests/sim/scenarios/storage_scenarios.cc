@@ -63,8 +63,7 @@ class WatchedScenario : public StorageScenario {
     std::vector<StoredSegment> segments_of_log(const std::string& broker, std::int32_t partition) {
         auto all = stored_segments(x_world.disk(broker),
                                    fmt::format("{}/{}-{}", kLogDirectory, kTopic, partition));
-        std::erase_if(all,
-                      [](const StoredSegment& one) { return one.name.contains(".replaced-"); });
+        std::erase_if(all, std::mem_fn(&StoredSegment::is_replaced));
         return all;
     }
     void add_client(const std::string& name, MakeProgram make) {
