@@ -1,5 +1,6 @@
 """Notices when the host of a virtual machine disturbs a measurement."""
 import os
+import mmap
 import pathlib
 import threading
 import time
@@ -8,6 +9,11 @@ STALL = "longest stall of the host, ms"  # the name of a figure
 STALL_MILLIS = 100  # a stall of this length marks a measurement
 SAMPLE_SECONDS = 0.02
 REPORT_SECONDS = 2.2  # the kernel reports free memory in steps that are 2 s apart
+
+
+def touch_free_memory(size):
+    """The first use of a page that a virtual machine has handed to its host can take ten times as long as filling it."""
+    mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
 
 
 def free_memory_reports():

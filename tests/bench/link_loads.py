@@ -12,6 +12,7 @@ from broker_cluster import WIDTH
 from harness.faults.delaying_proxy import DelayingProxy, ResponseDelayingProxy
 from harness.kafka_messages import Caller, errors_of
 from harness.kafka_tls import add_listeners
+from host_probe import touch_free_memory
 from kafka_load import expect, list_offsets, metadata, produce, record_batch
 from processes import STOLEN, Meter, output_of
 from testbed import OURS, Layout, Testbed
@@ -117,6 +118,7 @@ def time_copy(source, bed, receiver, start):
     # The kernel of a virtual machine may reclaim idle pages although memory is free.
     subprocess.run(["cat", *source.first.data.glob("linked-*/*.log")], stdout=subprocess.DEVNULL, check=True)
     wanted = TIMED_SHARE * stored_bytes(source.first)
+    touch_free_memory(2 * stored_bytes(source.first))
     sending, receiving = Meter([source.first.process.pid]), Meter([receiver.process.pid])
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         command = thread.submit(start)
