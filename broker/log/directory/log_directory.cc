@@ -40,6 +40,16 @@ void warn_once_of_remote_topic(const PartitionLog& log, std::set<std::string>& r
     }
 }
 
+std::vector<std::shared_ptr<LogFile>> journaled_files(const DirectoryLogs& logs) {
+    std::vector<std::shared_ptr<LogFile>> files;
+    for (const auto& [partition, log] : logs.of(kCurrent)) {
+        if (log->durability().is_journaled()) {
+            files.push_back(log->parts().segments().active().log_file());
+        }
+    }
+    return files;
+}
+
 }  // namespace
 
 // The parts of a directory, which only this file sees together.
@@ -65,20 +75,19 @@ class LogDirectory::State : public DirectoryHome {
     bool x_has_had_room = false;
     std::uint64_t x_low_seconds = 0;
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
+    std::uint64_t x_size_when_clean = 0;  // when the dirty bytes were within their limit
 };
 
 void LogDirectory::State::check_every_second() {
-    std::vector<std::shared_ptr<LogFile>> journaled;
     std::uint64_t size = 0;
     for (const auto& [partition, log] : logs.of(kCurrent)) {
         size += log->size_bytes();
         log->durability().flush_when_due();
         warn_once_of_remote_topic(*log, x_remote_topics);
-        if (log->durability().is_journaled()) {
-            journaled.push_back(log->parts().segments().active().log_file());
-        }
     }
-    writer().limit_dirty_bytes(journaled);
+    if (size != x_size_when_clean) {
+        x_size_when_clean = writer().limit_dirty_bytes(journaled_files(logs)) ? 0 : size;
+    }
     x_size_at_checkpoint = std::min(x_size_at_checkpoint, size);
     if (size - x_size_at_checkpoint >= options().checkpoint_bytes) {
         x_size_at_checkpoint = size;

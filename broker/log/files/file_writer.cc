@@ -191,7 +191,7 @@ void FileWriter::start_write_back(std::shared_ptr<LogFile> file, std::uint64_t b
         while_alive([this] { --x_write_backs; }));
 }
 
-void FileWriter::limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files) {
+bool FileWriter::limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files) {
     std::multimap<std::uint64_t, std::shared_ptr<LogFile>, std::greater<>> dirtiest;
     std::uint64_t total = 0;
     for (const auto& file : files) {
@@ -202,6 +202,7 @@ void FileWriter::limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> fil
         start_write_back(at->second, kEarlyWriteBackBytes);
         total -= at->first;
     }
+    return total > kDirtyBytesMax;
 }
 
 void FileWriter::close_idle_files() {

@@ -50,8 +50,8 @@ class FileWriter : public SharedOwner {
     void write_back(std::shared_ptr<LogFile> file, std::uint64_t bytes_min);
     // Has the dirtiest of these files written back if they have too many dirty bytes together,
     // because a sync of the whole file system holds up the journal for all of them. To be called
-    // every second.
-    void limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files);
+    // every second while the files grow, or while it returns true because too many bytes remain.
+    bool limit_dirty_bytes(std::span<const std::shared_ptr<LogFile>> files);
     // Closes idle descriptors in the background. To be called every kIdleTime.
     void close_idle_files();
 
