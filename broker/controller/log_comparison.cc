@@ -8,8 +8,10 @@ namespace millrace::broker::controller {
 
 namespace {
 
+using Ends = std::map<std::int32_t, std::optional<LogEnd>>;
+
 // A log that retention has emptied has no epoch. It is the latest one if no other ends after it.
-void prefer_emptied_logs(std::map<std::int32_t, std::optional<LogEnd>>& ends) {
+void prefer_emptied_logs(Ends& ends) {
     LogEnd latest;
     for (const auto& [id, end] : ends) {
         latest = {std::max(latest.epoch, end->epoch), std::max(latest.offset, end->offset)};
@@ -25,6 +27,16 @@ void prefer_emptied_logs(std::map<std::int32_t, std::optional<LogEnd>>& ends) {
 // one that does not tell. Any other replica without an epoch is an empty log that ends there.
 std::optional<LogEnd> comparable(const std::optional<LogEnd>& end) {
     return end && end->epoch < 0 && end->offset > 0 ? std::nullopt : end;
+}
+
+// The latest log comes first. Without an unclean election, that may be one that retention has emptied.
+void sort_outsiders(std::vector<std::int32_t>& ids, const Ends& ends, bool has_one_history) {
+    const auto end_of = [&ends](std::int32_t id) { return ends.at(id).value_or(LogEnd{}); };
+    std::ranges::sort(ids, std::greater(), [&ends](std::int32_t id) { return ends.at(id); });
+    const auto last = std::ranges::max_element(ids, {}, [&](auto id) { return end_of(id).offset; });
+    if (has_one_history && last != ids.end() && end_of(*last).epoch < 0) {
+        std::rotate(ids.begin(), last, std::next(last));
+    }
 }
 
 }  // namespace
@@ -99,7 +111,7 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
                                               const std::vector<std::int32_t>& down,
                                               bool is_unclean) {
     Decision decision;
-    std::map<std::int32_t, std::optional<LogEnd>> ends;
+    Ends ends;
     std::vector<std::int32_t> members;
     std::vector<std::int32_t> others;
     std::vector<std::int32_t> silent;
@@ -120,8 +132,8 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     if (waits || members.empty()) {
         return decision;
     }
-    const bool are_all_suspect = std::ranges::all_of(
-        members, [&](auto id) { return find({id, x_leader_epoch})->is_suspect; });
+    const auto is_suspect = [this](auto id) { return find({id, x_leader_epoch})->is_suspect; };
+    const bool are_all_suspect = std::ranges::all_of(members, is_suspect);
     if (are_all_suspect) {
         std::ranges::copy(down, std::back_inserter(x_missing));
         std::ranges::copy(silent, std::back_inserter(x_missing));
@@ -138,6 +150,12 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         prefer_emptied_logs(ends);
     }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };
+    const auto is_told = [&ends](std::int32_t id) { return ends.at(id).has_value(); };
+    // A member that does not tell may have more than a suspect, and than any replica outside the ISR.
+    if (!are_all_suspect && !std::ranges::all_of(members, is_told)) {
+        std::erase_if(members, is_suspect);
+        others.clear();
+    }
     if (!end_of(members.front())) {
         decision.isr = members;
         return decision;
@@ -147,9 +165,13 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     if (longest.offset == 0 && std::ranges::find_first_of(silent, isr) != silent.end()) {
         return decision;
     }
-    std::ranges::sort(others, std::greater(), end_of);
+    sort_outsiders(others, ends, x_has_one_history);
     for (const std::int32_t id : others) {
-        std::optional<bool> is_longer = extends(id, longest, decision);
+        // The records of a suspect are older than the start of a log that has been emptied since.
+        const bool may_be_stale =
+            are_all_suspect && x_has_one_history && end_of(id) && end_of(id)->epoch < 0;
+        std::optional<bool> is_longer =
+            extends(id, {may_be_stale ? -1 : longest.epoch, longest.offset}, decision);
         if (is_longer.value_or(false) &&
             kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch)) {
             // A member that ends later in a copied epoch has a part of that tail, which is then

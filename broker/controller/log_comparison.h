@@ -8,7 +8,7 @@
 //   A tail of a mirror that has been cut over since counts only against a suspect member that lacks committed records;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
 //   has those records: nobody leads until all have answered;
-// - a broker that does not tell, as Apache Kafka's, is elected as Kafka would;
+// - a broker that does not tell, as Apache Kafka's, is elected as Kafka would, but before an empty or suspect log;
 // - after a restore of the coordinators the ISR is out of date, so every replica counts as a suspect member.
 #pragma once
 
@@ -46,8 +46,11 @@ class LogComparison {
 
     // For the leader epoch in which the partition has no leader: no log changes during it.
     explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false,
-                           std::int64_t copy_end = INT64_MAX)
-        : x_leader_epoch(leader_epoch), x_is_restored(is_restored), x_copy_end(copy_end) {}
+                           std::int64_t copy_end = INT64_MAX, bool has_one_history = true)
+        : x_leader_epoch(leader_epoch),
+          x_is_restored(is_restored),
+          x_copy_end(copy_end),
+          x_has_one_history(has_one_history) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
@@ -84,6 +87,7 @@ class LogComparison {
     std::int32_t x_leader_epoch;
     bool x_is_restored;
     std::int64_t x_copy_end;  // of a mirror that has been cut over
+    bool x_has_one_history;   // no unclean election is known
     std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };

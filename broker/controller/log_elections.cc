@@ -100,7 +100,8 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     const std::int32_t leader_epoch = partition.state->leader_epoch;
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
-        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at));
+        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at),
+                                     partition.state->last_unclean_epoch() < 0);
     }
     LogComparison& comparison = *partition.comparison;
     const std::vector<std::int32_t> missed = comparison.missing();

@@ -240,6 +240,32 @@ TEST_CASE("brokers that do not tell of their logs are elected as by Kafka") {
     REQUIRE(elected({1, 2}, {{1, {-1, -1}}, {2, {1}}}) == Ids{1, 2});
 }
 
+TEST_CASE("a member that does not tell goes before a suspect and before replicas outside the ISR") {
+    const Ids own = GENERATE(Ids{}, Ids{1});
+    const Ids outsider = GENERATE(Ids{-1, -1}, Ids{1, 1});
+    const bool is_kafka = GENERATE(false, true);
+    Outage cluster({1, 2});
+    cluster.logs = {{1, own}, {3, outsider}};
+    if (!is_kafka) {
+        cluster.logs[2] = {-1, -1, -1};
+    }
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{2});
+}
+
+TEST_CASE("an emptied replica goes before an old one, unless an election was unclean") {
+    const bool was_unclean = GENERATE(false, true);
+    Outage cluster({1});
+    cluster.change_state(
+        "t", 0, [&](PartitionState& changed) { changed.unclean_epoch = was_unclean ? 3 : -1; });
+    cluster.run();
+    cluster.logs = {{1, GENERATE(Ids{}, Ids{3})}, {2, {3, 3}}, {3, {-1, -1, -1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    REQUIRE(cluster.elected() == Ids{was_unclean ? 2 : 3});
+}
+
 TEST_CASE("an election goes on without a silent replica, but not without the whole ISR") {
     Outage cluster({1, 2});
     cluster.logs = {{1, {1}}, {2, {1}}, {3, {1}}};
@@ -423,13 +449,13 @@ TEST_CASE("a suspect that has lost all that retention had left gives way to a lo
     REQUIRE(cluster.elected() == Ids{2});
 }
 
-TEST_CASE("a replica that retention has emptied keeps the offsets of a suspect without records") {
-    const Ids own = GENERATE(Ids{}, Ids{-1}, Ids{1});
+TEST_CASE("a replica that retention has emptied goes before a suspect that ends earlier") {
+    const Ids own = GENERATE(Ids{}, Ids{-1}, Ids{1}, Ids{1, 1, 1});
     Outage cluster({1});
     cluster.logs = {{1, own}, {2, {-1, -1}}, {3, {-1, -1, -1}}};
     cluster.suspect = {1};
     cluster.restart_replicas();
-    REQUIRE(cluster.elected() == Ids{own == Ids{1} ? 1 : 3});
+    REQUIRE(cluster.elected() == Ids{own.size() == 3 ? 1 : 3});
 }
 
 TEST_CASE("a suspect member of the ISR waits for nobody when another member is sure of its log") {
