@@ -23,6 +23,7 @@ namespace {
 constexpr std::int64_t kFlushCheckMs = 1000;
 constexpr std::int64_t kUsualInitialDelayMs = 30'000;
 constexpr std::uint64_t kLowRetentionSeconds = 5;
+constexpr std::uint64_t kWrittenSeconds = 5;  // by then, appends have reached the page cache
 constexpr auto kCurrent = DirectoryLogs::Kind::current;
 constexpr auto kFuture = DirectoryLogs::Kind::future;
 
@@ -75,7 +76,8 @@ class LogDirectory::State : public DirectoryHome {
     bool x_has_had_room = false;
     std::uint64_t x_low_seconds = 0;
     std::uint64_t x_size_at_checkpoint = UINT64_MAX;  // bytes of all logs; the least since then
-    std::uint64_t x_size_when_clean = 0;  // when the dirty bytes were within their limit
+    std::uint64_t x_last_size = 0;
+    std::uint64_t x_idle_seconds = 0;  // without an append, or too many dirty bytes
 };
 
 void LogDirectory::State::check_every_second() {
@@ -85,8 +87,9 @@ void LogDirectory::State::check_every_second() {
         log->durability().flush_when_due();
         warn_once_of_remote_topic(*log, x_remote_topics);
     }
-    if (size != x_size_when_clean) {
-        x_size_when_clean = writer().limit_dirty_bytes(journaled_files(logs)) ? 0 : size;
+    x_idle_seconds = std::exchange(x_last_size, size) == size ? x_idle_seconds + 1 : 0;
+    if (x_idle_seconds < kWrittenSeconds && writer().limit_dirty_bytes(journaled_files(logs))) {
+        x_idle_seconds = 0;
     }
     x_size_at_checkpoint = std::min(x_size_at_checkpoint, size);
     if (size - x_size_at_checkpoint >= options().checkpoint_bytes) {
