@@ -108,7 +108,7 @@ Status FileQueue::rename_folder(std::string path) {
 }
 
 Status FileQueue::sync_folder() {
-    return run([this](runtime::FileSystem& files) {
+    return run_barrier([this](runtime::FileSystem& files) {
         return as_failed_sync(files.sync_directory(x_disk_folder));
     });
 }
@@ -230,6 +230,11 @@ FileQueue::Progress FileQueue::progress() const {
     return x_progress;
 }
 
+bool FileQueue::is_at_barrier() const {
+    const std::lock_guard lock(x_mutex);
+    return !x_entries.empty() && x_entries.front().is_barrier;
+}
+
 Status FileQueue::perform(Entry& entry) {
     if (entry.is_only_for_stall || (entry.file && entry.file->x_is_abandoned)) {
         return {};
@@ -266,14 +271,14 @@ Status FileQueue::meet_full_disk(std::span<Entry> entries, Error cause) {
     return fail(Errc::busy, std::move(cause.message));
 }
 
-Status FileQueue::drain() {
+Status FileQueue::drain(bool stops_at_barrier) {
     const std::lock_guard draining(x_draining);
     std::vector<Entry> entries;
     std::unique_lock lock(x_mutex);
     entries.swap(x_entries);
     auto next = entries.begin();
     Status status = x_status;
-    for (; status && next != entries.end(); ++next) {
+    for (; status && next != entries.end() && !(stops_at_barrier && next->is_barrier); ++next) {
         lock.unlock();
         status = perform(*next);
         if (!status && status.error().code == Errc::disk_full && x_space && x_space->note_stall()) {
@@ -290,16 +295,15 @@ Status FileQueue::drain() {
         }
         status = x_status;  // the queue may have been detached meanwhile
     }
-    if (!status && status.error().code == Errc::busy && x_budget && x_status) {
+    if (status || (status.error().code == Errc::busy && x_budget && x_status)) {
         x_entries.insert(x_entries.begin(), std::move_iterator(next),
                          std::move_iterator(entries.end()));
+        lock.unlock();  // the performed entries may close files
         return status;
     }
     lock.unlock();
-    if (!status) {
-        entries.erase(entries.begin(), next);
-        give_up(std::move(entries), status.error());
-    }
+    entries.erase(entries.begin(), next);
+    give_up(std::move(entries), status.error());
     return status;
 }
 

@@ -62,6 +62,10 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     Status sync_folder();
     // Other logs may wait behind the operation, so it must be short.
     Status run(Operation operation) { return push({.operation = std::move(operation)}); }
+    // For an operation that syncs. Only other logs with such a barrier may wait behind it.
+    Status run_barrier(Operation operation) {
+        return push({.operation = std::move(operation), .is_barrier = true});
+    }
     // Runs the operation out of turn if an earlier one finds no room, and otherwise not at all.
     void run_if_stalled(Operation makes_room) {
         (void)push({.operation = std::move(makes_room), .is_only_for_stall = true});
@@ -89,7 +93,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
 
     // Performs what is queued now. Blocks, and any thread may call it. Errors: busy (it has stopped
     // at a hold or for lack of a descriptor or of room), and the queue's failure.
-    Status drain();
+    Status drain(bool stops_at_barrier = false);
     // Calls work with the present path of the directory, which is not renamed meanwhile. Blocks.
     Status in_folder(const std::function<Status(const std::string&)>& work);
     // Calls the callbacks that are due. The loop calls it after a thread has drained the queue.
@@ -112,6 +116,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
         std::size_t bytes = 0;
         std::uint64_t number = 0;
         bool is_only_for_stall = false;
+        bool is_barrier = false;
     };
     struct Waiter {
         std::uint64_t number;
@@ -122,6 +127,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
     void push_write(LogFile& file, std::uint64_t cuts, std::uint64_t position,
                     const SharedBytes& piece, std::size_t added_bytes, bool is_copy);
     Status push(Entry entry);
+    bool is_at_barrier() const;
     Status perform(Entry& entry);
     Status meet_full_disk(std::span<Entry> entries, Error cause);
     Status restore_folder(const Error& cause);

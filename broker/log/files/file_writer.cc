@@ -33,6 +33,7 @@ constexpr std::uint64_t kEarlyWriteBackBytes = 16 << 10;
 // While it runs, only the pool touches the statuses.
 struct FileWriter::Job {
     std::vector<std::pair<QueuePointer, Status>> queues;
+    bool is_barrier = false;
 };
 
 FileWriter::FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime::DiskPool& disk,
@@ -48,6 +49,7 @@ FileWriter::FileWriter(runtime::Loop& loop, runtime::FileSystem& files, runtime:
 // Queued operations hold their files, and the files hold their queue.
 FileWriter::~FileWriter() {
     x_stalled.insert(x_stalled.end(), x_due.begin(), x_due.end());
+    x_stalled.insert(x_stalled.end(), x_at_barrier.begin(), x_at_barrier.end());
     for (const auto& job : x_jobs) {
         std::ranges::copy(job->queues | std::views::keys, std::back_inserter(x_stalled));
     }
@@ -102,19 +104,27 @@ void FileWriter::pump_soon() {
 }
 
 void FileWriter::pump() {
-    while (!x_due.empty() && x_jobs.size() < kJobsMax) {
+    while (!x_due.empty() && x_jobs.size() - x_barrier_jobs < kJobsMax) {
         auto job = std::make_shared<Job>();
         bool has_work = false;
         for (std::size_t cost = 0; !x_due.empty() && cost < kJobBytes; x_due.pop_front()) {
             FileQueue& queue = *x_due.front();
+            queue.x_is_due = false;
+            queue.x_is_in_job = true;
+            if (queue.is_at_barrier()) {
+                x_at_barrier.push_back(std::move(x_due.front()));
+                continue;
+            }
             const FileQueue::Progress progress = queue.progress();
             cost += progress.unwritten_bytes + kQueueCostBytes;
             has_work |= !progress.is_idle();
-            queue.x_is_due = false;
-            queue.x_is_in_job = true;
             job->queues.emplace_back(std::move(x_due.front()), Status{});
         }
         submit(std::move(job), has_work);
+    }
+    for (; !x_at_barrier.empty() && x_barrier_jobs < kBarrierJobsMax; x_at_barrier.pop_front()) {
+        ++x_barrier_jobs;
+        submit(std::make_shared<Job>(Job{{{x_at_barrier.front(), {}}}, true}), true);
     }
     if (x_jobs.empty() && x_on_idle) {
         std::exchange(x_on_idle, nullptr)();
@@ -128,11 +138,12 @@ void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
         x_loop.post(std::move(then));
         return;
     }
+    const runtime::ThreadGroup threads = job->is_barrier ? x_threads.barriers : x_threads.writes;
     x_disk.submit_to(
-        x_threads.writes,
+        threads,
         [job = std::move(job)] {
             for (auto& [queue, status] : job->queues) {
-                status = queue->drain();
+                status = queue->drain(!job->is_barrier);
             }
         },
         std::move(then));
@@ -140,8 +151,10 @@ void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
 
 void FileWriter::finish(const std::shared_ptr<Job>& job) {
     std::erase(x_jobs, job);
+    x_barrier_jobs -= job->is_barrier ? 1 : 0;
     for (const auto& [queue, status] : job->queues) {
         queue->x_is_in_job = false;
+        queue->x_is_due |= status && queue->is_at_barrier();
         if (queue->x_is_due) {
             x_due.push_back(queue);
         } else if (!status && status.error().code == Errc::busy) {
@@ -149,7 +162,7 @@ void FileWriter::finish(const std::shared_ptr<Job>& job) {
         }
         queue->collect();
     }
-    if (!x_due.empty() || x_on_idle) {
+    if (!x_due.empty() || !x_at_barrier.empty() || x_on_idle) {
         pump_soon();
     }
 }

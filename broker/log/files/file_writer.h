@@ -16,6 +16,7 @@ namespace millrace::broker::log {
 class FileWriter : public SharedOwner {
  public:
     static constexpr std::size_t kJobsMax = 4;
+    static constexpr std::size_t kBarrierJobsMax = 8;
     // Gathered appends are written after this time at the latest.
     static constexpr Duration kGatherTime = 1s;
     // A descriptor is closed when it has not been used for one to two of these.
@@ -84,8 +85,9 @@ class FileWriter : public SharedOwner {
     std::shared_ptr<OpenFiles> x_open_files;
     std::shared_ptr<MemoryBudget> x_budget;
     std::shared_ptr<SpaceLedger> x_space;
-    // Each of these three holds a queue at most once.
+    // Each of these four holds a queue at most once.
     std::deque<QueuePointer> x_due;
+    std::deque<QueuePointer> x_at_barrier;  // they count as in a job
     std::vector<QueuePointer> x_gathered;
     std::vector<QueuePointer> x_stalled;  // they wait for a descriptor or for room
     std::vector<runtime::Task> x_waiters;
@@ -94,6 +96,7 @@ class FileWriter : public SharedOwner {
     std::uint64_t x_run_writes = 0;            // that could wait, since the last pause
     Instant x_run_end{};
     std::size_t x_write_backs = 0;
+    std::size_t x_barrier_jobs = 0;  // among x_jobs
     bool x_is_pump_scheduled = false;
     runtime::Task x_on_idle;
 };

@@ -184,8 +184,8 @@ Status LogFile::replace(BytesView bytes) {
         x_memory.push_back({.bytes = copy});
         x_size = copy.size();
     }
-    return x_queue->run([self = shared_from_this(), name = x_name, cuts,
-                         copy](runtime::FileSystem& files) -> Status {
+    return x_queue->run_barrier([self = shared_from_this(), name = x_name, cuts,
+                                 copy](runtime::FileSystem& files) -> Status {
         const std::lock_guard naming(self->x_queue->x_naming);
         self->close();
         TRY(files.replace_file(self->x_queue->disk_path(name), copy.view()));
@@ -521,7 +521,7 @@ Status LogFile::sync_written() {
 }
 
 Status LogFile::queue_sync() {
-    return x_queue->run([self = shared_from_this()](runtime::FileSystem&) {
+    return x_queue->run_barrier([self = shared_from_this()](runtime::FileSystem&) {
         return self->x_is_abandoned ? Status{} : as_failed_sync(self->sync_written());
     });
 }

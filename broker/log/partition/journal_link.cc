@@ -51,9 +51,10 @@ void JournalLink::queue_sync_of_segment(std::int64_t base_offset) {
         (void)x_home.queue()->sync_folder();
         return;
     }
-    (void)x_home.queue()->run([file = x_segments.at(base_offset).log_file()](runtime::FileSystem&) {
-        return as_failed_sync(file->sync_written());
-    });
+    (void)x_home.queue()->run_barrier(
+        [file = x_segments.at(base_offset).log_file()](runtime::FileSystem&) {
+            return as_failed_sync(file->sync_written());
+        });
 }
 
 void JournalLink::leave(std::int64_t end_offset) {

@@ -159,7 +159,7 @@ Result<bool> drop_uploaded(PartitionLog& log, std::int64_t uploaded_end) {
         for (auto at = segments.floor(first); at != segments.end(); ++at) {
             if (const TxnIndex& index = at->second->txn_index();
                 index.count() > 0 && !at->second->synced()) {
-                TRY(parts.queue()->run([file = index.file()](runtime::FileSystem&) {
+                TRY(parts.queue()->run_barrier([file = index.file()](runtime::FileSystem&) {
                     return as_failed_sync(file->sync_written());
                 }));
             }

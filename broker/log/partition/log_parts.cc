@@ -49,9 +49,10 @@ Status LogParts::rename_directory(const std::string& directory) {
 }
 
 Status LogParts::sync_directory_name() {
-    return queue()->run([parent = runtime::parent_of(directory())](runtime::FileSystem& files) {
-        return as_failed_sync(files.sync_directory(parent));
-    });
+    return queue()->run_barrier(
+        [parent = runtime::parent_of(directory())](runtime::FileSystem& files) {
+            return as_failed_sync(files.sync_directory(parent));
+        });
 }
 
 bool LogParts::is_as_found() const {

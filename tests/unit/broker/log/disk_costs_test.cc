@@ -303,6 +303,25 @@ TEST_CASE("Followers with hung syncs do not take the memory of other logs", "[co
     REQUIRE_FALSE(world.log(12).gate().is_backlogged());
 }
 
+TEST_CASE("Truncations with hung syncs do not hold up the writes of another log", "[costs]") {
+    Costs world(20);
+    world.round(2);
+    world.disk.hold(world.directory->threads().barriers);
+    for (int i = 0; i < 20; ++i) {
+        world.log(i).truncate_to(1, [](const Status& status) { REQUIRE(status); });
+    }
+    world.produce(20);
+    world.pass(1s);
+    for (int i = 0; i <= 20; ++i) {
+        REQUIRE(world.log(i).parts().queue()->is_idle() == (i == 20));
+    }
+    world.disk.release(world.directory->threads().barriers);
+    world.settle();
+    for (int i = 0; i < 20; ++i) {
+        REQUIRE(world.log(i).parts().queue()->is_idle());
+    }
+}
+
 TEST_CASE("On a full disk, a follower of an internal topic stops at its share", "[costs]") {
     Costs world(1, false);
     PartitionLog& log = **world.directory->create(partition_of("__consumer_offsets"), std::nullopt);
