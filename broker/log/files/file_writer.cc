@@ -32,7 +32,12 @@ constexpr std::uint64_t kEarlyWriteBackBytes = 16 << 10;
 
 // While it runs, only the pool touches the statuses.
 struct FileWriter::Job {
-    std::vector<std::pair<QueuePointer, Status>> queues;
+    struct Entry {
+        QueuePointer queue;
+        std::uint64_t queued = 0;  // the operations that were due when the job was made
+        Status status = {};
+    };
+    std::vector<Entry> queues;
     bool is_barrier = false;
 };
 
@@ -51,7 +56,7 @@ FileWriter::~FileWriter() {
     x_stalled.insert(x_stalled.end(), x_due.begin(), x_due.end());
     x_stalled.insert(x_stalled.end(), x_at_barrier.begin(), x_at_barrier.end());
     for (const auto& job : x_jobs) {
-        std::ranges::copy(job->queues | std::views::keys, std::back_inserter(x_stalled));
+        std::ranges::transform(job->queues, std::back_inserter(x_stalled), &Job::Entry::queue);
     }
     for (const QueuePointer& queue : x_stalled) {
         queue->detach(false);
@@ -118,13 +123,13 @@ void FileWriter::pump() {
             const FileQueue::Progress progress = queue.progress();
             cost += progress.unwritten_bytes + kQueueCostBytes;
             has_work |= !progress.is_idle();
-            job->queues.emplace_back(std::move(x_due.front()), Status{});
+            job->queues.push_back({std::move(x_due.front()), progress.queued});
         }
         submit(std::move(job), has_work);
     }
     for (; !x_at_barrier.empty() && x_barrier_jobs < kBarrierJobsMax; x_at_barrier.pop_front()) {
         ++x_barrier_jobs;
-        submit(std::make_shared<Job>(Job{{{x_at_barrier.front(), {}}}, true}), true);
+        submit(std::make_shared<Job>(Job{{{x_at_barrier.front()}}, true}), true);
     }
     if (x_jobs.empty() && x_on_idle) {
         std::exchange(x_on_idle, nullptr)();
@@ -142,7 +147,7 @@ void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
     x_disk.submit_to(
         threads,
         [job = std::move(job)] {
-            for (auto& [queue, status] : job->queues) {
+            for (auto& [queue, queued, status] : job->queues) {
                 status = queue->drain(!job->is_barrier);
             }
         },
@@ -152,9 +157,10 @@ void FileWriter::submit(std::shared_ptr<Job> job, bool has_work) {
 void FileWriter::finish(const std::shared_ptr<Job>& job) {
     std::erase(x_jobs, job);
     x_barrier_jobs -= job->is_barrier ? 1 : 0;
-    for (const auto& [queue, status] : job->queues) {
+    for (const auto& [queue, queued, status] : job->queues) {
         queue->x_is_in_job = false;
-        queue->x_is_due |= status && queue->is_at_barrier();
+        // It has stopped at a barrier. Another thread may be draining the rest, but collects nothing.
+        queue->x_is_due |= status && queue->progress().done < queued;
         if (queue->x_is_due) {
             x_due.push_back(queue);
         } else if (!status && status.error().code == Errc::busy) {
