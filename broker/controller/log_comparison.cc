@@ -151,8 +151,12 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };
     const auto is_told = [&ends](std::int32_t id) { return ends.at(id).has_value(); };
+    const auto is_sure = [&](auto id) {
+        return !is_suspect(id) && end_of(id).value_or(LogEnd{}).offset > 0;
+    };
     // A member that does not tell may have more than a suspect, and than any replica outside the ISR.
-    if (!are_all_suspect && !std::ranges::all_of(members, is_told)) {
+    if (!are_all_suspect && !std::ranges::all_of(members, is_told) &&
+        std::ranges::none_of(members, is_sure)) {
         std::erase_if(members, is_suspect);
         others.clear();
     }

@@ -100,8 +100,11 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     const std::int32_t leader_epoch = partition.state->leader_epoch;
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
+        // Kafka's controller leaves no mark of an unclean election.
+        const bool has_one_history =
+            partition.state->last_unclean_epoch() < 0 && !input.unclean_allowed;
         partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at),
-                                     partition.state->last_unclean_epoch() < 0);
+                                     has_one_history);
     }
     LogComparison& comparison = *partition.comparison;
     const std::vector<std::int32_t> missed = comparison.missing();
