@@ -125,6 +125,12 @@ void History::look(const std::string& machine, broker::server::Node& node) {
             history->cluster_id = node.cluster_id();
         }
         Log& log = held->log();
+        if (node.state() != broker::server::BrokerState::running) {
+            replica.loaded_end = {log.log_end_offset(),
+                                  log.epochs().epoch_at(log.log_end_offset() - 1)};
+        }
+        const auto loaded = history->batches.find(replica.loaded_end);
+        replica.loaded_tip = loaded == history->batches.end() ? nullptr : &loaded->second;
         replica.is_marked = broker::log::is_marked_as_tiered(log);
         replica.directory = log.directory();
         replica.segment_bytes = log.config().segment_bytes;

@@ -49,6 +49,9 @@ struct Replica {
     std::int64_t high_watermark = 0;
     const Batch* tip = nullptr;                               // the highest one of its present line
     std::vector<std::pair<Instant, const Batch*>> past_tips;  // with the time when it left each
+    // The end and the last epoch of its log while its broker was starting, and that batch once it is known.
+    std::pair<std::int64_t, std::int32_t> loaded_end;
+    const Batch* loaded_tip = nullptr;
 
     std::vector<Line> lines_since(Instant time) const;
 };

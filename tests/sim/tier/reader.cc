@@ -31,8 +31,16 @@ std::optional<bool> fate_of(std::span<const Batch* const> batches) {
     return std::nullopt;
 }
 
-Status check_fetched(const Line& line, const Fetched& fetched, std::int64_t offset,
-                     bool is_committed) {
+// A snapshot of the producers does not say which markers are above the high watermark. As in Kafka,
+// every marker that a start has found therefore ends its transaction.
+std::optional<bool> fate_at_start(const Replica& replica, const Batch& batch) {
+    const Line line = line_of(replica.loaded_tip);
+    const auto batches = batches_from(line, batch.base);
+    return !batches.empty() && batches.front() == &batch ? fate_of(batches) : std::nullopt;
+}
+
+Status check_fetched(const Line& line, const Replica& replica, const Fetched& fetched,
+                     std::int64_t offset, bool is_committed) {
     auto expected = batches_from(line, offset);
     AbortFilter filter(fetched);
     for (kafka::BatchReader reader(fetched.records.bytes); reader.next();
@@ -47,7 +55,10 @@ Status check_fetched(const Line& line, const Fetched& fetched, std::int64_t offs
         if (!is_committed || batch.is_control()) {
             continue;
         }
-        const std::optional<bool> fate = batch.is_transactional() ? fate_of(expected) : true;
+        std::optional<bool> fate = batch.is_transactional() ? fate_of(expected) : true;
+        if (!fate) {
+            fate = fate_at_start(replica, *expected.front());
+        }
         if (fate != !is_hidden) {
             return wrong_at(base, !fate       ? "an open transaction is served"
                                   : is_hidden ? "a committed record is hidden"
@@ -144,8 +155,9 @@ void Reader::fetch(const Source& source, std::int64_t offset, bool is_committed,
             return refusal(source, error);
         }
         const Fetched& fetched = response->topics[0].partitions[0];
-        judge(source, asked_at,
-              [&](const Line& line) { return check_fetched(line, fetched, offset, is_committed); });
+        judge(source, asked_at, [&](const Line& line) {
+            return check_fetched(line, source.replica(), fetched, offset, is_committed);
+        });
         std::int64_t next = offset;
         for (kafka::BatchReader reader(fetched.records.bytes); reader.next();) {
             next = reader.batch().next_offset().value();
