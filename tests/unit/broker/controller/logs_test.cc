@@ -237,6 +237,7 @@ TEST_CASE("brokers that do not tell of their logs are elected as by Kafka") {
     REQUIRE(elected({1, 2}, {{3, {1}}}) == Ids{1, 2});
     REQUIRE(elected({1, 2}, {{1, {1}}}) == Ids{1, 2});
     REQUIRE(elected({1, 2}, {{1, {}}}) == Ids{2, 1});
+    REQUIRE(elected({1, 2}, {{1, {}}, {3, {1}}}) == Ids{2, 1});
     REQUIRE(elected({1, 2}, {{1, {1}}, {3, {1, 1}}}) == Ids{3});
     REQUIRE(elected({1, 2}, {{1, {-1, -1}}, {2, {1}}}) == Ids{1, 2});
 }
