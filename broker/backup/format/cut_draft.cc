@@ -253,9 +253,6 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         queue.pop_front();
         Led& led = x_led[place];
         Image& image = edit(led);
-        if (result.is_diverged && !has_other_records(result)) {
-            led.guarded_end = 0;  // the former image would make every later cut a damaged one
-        }
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};

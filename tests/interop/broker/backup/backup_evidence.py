@@ -128,11 +128,37 @@ def tiered_loss(rig):
     rig.passed("what no disk has any more fails the status")
 
 
+def lost_object_and_disk(rig):
+    store, site, backups = begin(rig, settings=SHORT_WINDOW)
+    site.fill(place := site.create("events", settings=TIERED), 4)
+    site.write(place, "only-in-the-backup")
+    site.write(site.create("other"), "untouched")
+    site.await_remote(place)
+    backups.await_cut()
+    (_, lost), (start, _), *_ = remote_segments(store, site.prefix(place))
+    (store.folder / lost).unlink()
+    site.restart()
+    backups.wait(lambda found: "left the disk" in str(found["missed"]) and not found["last_cut"]["is_whole"], "the cuts are partial")
+    backups.restore(topic="other", new_name="again")
+    rig.checks.equal("another topic is restored as usual", site.values("again-0"), ["untouched"])
+    site.stop()
+    shutil.rmtree(site.folder / "broker-0/data")
+    site.start()
+    backups.wait(lambda found: found["lost_partitions"], "the loss of the disk is noticed")
+    site.fill(place, 2)
+    site.trim(place, start)
+    rig.checks.equal("all three topics still wait when the lost object is given up", await_round(backups), 3)
+    target, _ = restore_target(rig, store)
+    subprocess.run([rig.binaries / "millrace", "backup", "restore", "--bootstrap-server", target.addresses, "--allow-partial",
+                    "--skip-damaged"], stdin=subprocess.DEVNULL, capture_output=True, timeout=120, check=True)
+    rig.checks.equal("the last cut has the record of the lost disk", target.values(place)[-1], "only-in-the-backup")
+
+
 def whole_again(rig):
-    """A segment is altered while no cut of the window names it. Each check reads only one object in turn."""
+    """A segment is altered while the one before it is lost. Each check reads only one object in turn."""
     def settled(found):
         is_green = not found["problem"] and not found["missed_count"] and found["verified_at_ms"] > 0
-        return (is_green or found["is_unrestorable"]) and found
+        return (is_green or altered in found["problem"]) and found
 
     store, site, backups = begin(rig, settings=[*SHORT_WINDOW, "millrace.backup.check.bytes=0"])
     site.fill(place := site.create("events", settings=TIERED), 5)
@@ -142,10 +168,8 @@ def whole_again(rig):
     (store.folder / lost).unlink()
     site.restart()
     backups.wait(lambda found: "left the disk" in str(found["missed"]) and not found["last_cut"]["is_whole"], "the cuts are partial")
-    backups.wait(lambda found: found["verified_at_ms"] > 0 and not (found["warnings"] or found["problem"]), "the damaged cuts expire")
+    backups.wait(lambda found: lost in found["problem"], "the lost segment is named")
     flip(store.folder / altered, 100)
-    began = now_millis()
-    backups.wait(lambda found: found["verified_at_ms"] > began, "a partial cut passes its check")
     site.trim(place, start)
     found = backups.wait(settled, "the status judges the whole cut")
     rig.checks.check("the status is never green over the altered segment", altered in found["problem"], found)
@@ -834,7 +858,7 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
+         empty_disk_with_tiering, lost_object_and_disk, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,

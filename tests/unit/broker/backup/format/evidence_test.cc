@@ -279,7 +279,7 @@ TEST_CASE_METHOD(TenRecords, "A loss in tiered storage is mended from the log de
     next.take(2, std::vector{UploadResult{.is_diverged = true, .has_tier = true}});
     REQUIRE(next.shrunk().empty());
     REQUIRE(next.orders_for(2, 1).at(0).from == 0);
-    REQUIRE(next.cut().topics.at(id)->partitions[0]->uploaded_end == 0);
+    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces == image.pieces);
 }
 
 }  // namespace evidence_test
