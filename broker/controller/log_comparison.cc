@@ -1,6 +1,7 @@
 #include "broker/controller/log_comparison.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "lib/kafka/cut_over_epochs.h"
 
@@ -8,35 +9,10 @@ namespace millrace::broker::controller {
 
 namespace {
 
-using Ends = std::map<std::int32_t, std::optional<LogEnd>>;
-
-// A log that retention has emptied has no epoch. It is the latest one if no other ends after it.
-void prefer_emptied_logs(Ends& ends) {
-    LogEnd latest;
-    for (const auto& [id, end] : ends) {
-        latest = {std::max(latest.epoch, end->epoch), std::max(latest.offset, end->offset)};
-    }
-    for (auto& [id, end] : ends) {
-        if (end->epoch < 0 && end->offset == latest.offset) {
-            end = latest;
-        }
-    }
-}
-
 // A member that retention has emptied has no epoch, but may be the latest: it stays in the ISR as
 // one that does not tell. Any other replica without an epoch is an empty log that ends there.
 std::optional<LogEnd> comparable(const std::optional<LogEnd>& end) {
     return end && end->epoch < 0 && end->offset > 0 ? std::nullopt : end;
-}
-
-// The latest log comes first. Without an unclean election, that may be one that retention has emptied.
-void sort_outsiders(std::vector<std::int32_t>& ids, const Ends& ends, bool has_one_history) {
-    const auto end_of = [&ends](std::int32_t id) { return ends.at(id).value_or(LogEnd{}); };
-    std::ranges::sort(ids, std::greater(), [&ends](std::int32_t id) { return ends.at(id); });
-    const auto last = std::ranges::max_element(ids, {}, [&](auto id) { return end_of(id).offset; });
-    if (has_one_history && last != ids.end() && end_of(*last).epoch < 0) {
-        std::rotate(ids.begin(), last, std::next(last));
-    }
 }
 
 }  // namespace
@@ -74,9 +50,8 @@ void LogComparison::timed_out(const Query& query) {
 
 // Two logs that have the same leader epoch at an offset are equal up to there (KIP-101). A later epoch alone proves nothing: it may
 // be that of a leader whose records were never committed.
-std::optional<bool> LogComparison::extends(std::int32_t broker_id, const LogEnd& shorter,
-                                           Decision& decision) {
-    const std::optional<LogEnd> end = ask({broker_id, x_leader_epoch}, decision).end;
+std::optional<bool> LogComparison::extends(std::int32_t broker_id, const std::optional<LogEnd>& end,
+                                           const LogEnd& shorter, Decision& decision) {
     if (!end || end->offset <= shorter.offset || end->epoch < shorter.epoch) {
         return false;
     }
@@ -97,6 +72,36 @@ std::optional<bool> LogComparison::is_usable_beyond(std::int32_t broker_id, std:
         return std::nullopt;
     }
     return usable.end && usable.end->offset > offset;
+}
+
+// A log that retention has emptied ends without an epoch. If it has reached the epoch of the latest
+// log with records, those records were deleted by order, and the emptied logs continue that epoch.
+// Otherwise it may predate an unclean election, of which Kafka's controller leaves no mark.
+std::optional<std::vector<std::int32_t>> LogComparison::place_emptied(Ends& ends,
+                                                                      Decision& decision) {
+    const LogEnd latest = std::ranges::max(ends | std::views::values).value_or(LogEnd{});
+    std::vector<LogEnd*> emptied;
+    std::vector<std::int32_t> unknown;
+    bool waits = false;
+    bool is_proved = false;
+    for (auto& [id, end] : ends) {
+        if (latest.epoch < 0 || !end || end->epoch >= 0 || end->offset < latest.offset) {
+            continue;
+        }
+        const Reply& reply = ask({id, latest.epoch}, decision);
+        const std::int32_t reached = reply.end.value_or(LogEnd{}).epoch;
+        waits = waits || reply.state == Reply::State::awaited;
+        is_proved = is_proved || reached == latest.epoch;
+        emptied.push_back(&*end);
+        if (reached < 0 && end->offset > latest.offset) {
+            unknown.push_back(id);
+        }
+    }
+    if (is_proved) {
+        std::ranges::for_each(emptied, [&](LogEnd* end) { end->epoch = latest.epoch; });
+        unknown.clear();
+    }
+    return waits ? std::nullopt : std::optional(unknown);
 }
 
 bool LogComparison::have_all_told(const std::vector<std::int32_t>& live, Decision& decision) {
@@ -129,6 +134,7 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         }
     }
     x_missing.clear();
+    x_lacks_epochs = false;
     if (waits || members.empty()) {
         return decision;
     }
@@ -146,22 +152,34 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
             return decision;
         }
     }
-    if (are_all_members) {
-        prefer_emptied_logs(ends);
-    }
     const auto end_of = [&ends](std::int32_t id) { return ends.at(id); };
     const auto is_told = [&ends](std::int32_t id) { return ends.at(id).has_value(); };
     const auto is_sure = [&](auto id) {
         return !is_suspect(id) && end_of(id).value_or(LogEnd{}).offset > 0;
     };
+    bool may_be_behind = std::ranges::none_of(members, is_sure);
     // A member that does not tell may have more than a suspect, and than any replica outside the ISR.
-    if (!are_all_suspect && !std::ranges::all_of(members, is_told) &&
-        std::ranges::none_of(members, is_sure)) {
+    if (may_be_behind && !are_all_suspect && !std::ranges::all_of(members, is_told)) {
         std::erase_if(members, is_suspect);
         others.clear();
+        may_be_behind = false;
     }
     if (!end_of(members.front())) {
         decision.isr = members;
+        return decision;
+    }
+    const auto unknown =
+        may_be_behind ? place_emptied(ends, decision) : std::vector<std::int32_t>();
+    if (!unknown) {
+        return decision;
+    }
+    if (x_missing.empty()) {
+        x_missing = *unknown;
+        x_lacks_epochs = !unknown->empty();
+    }
+    if (x_lacks_epochs && !is_unclean) {
+        std::ranges::copy(decide(live, isr, down, true).queries,
+                          std::back_inserter(decision.queries));
         return decision;
     }
     const LogEnd longest = *end_of(std::ranges::max(members, {}, end_of));
@@ -169,13 +187,9 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
     if (longest.offset == 0 && std::ranges::find_first_of(silent, isr) != silent.end()) {
         return decision;
     }
-    sort_outsiders(others, ends, x_has_one_history);
+    std::ranges::sort(others, std::greater(), end_of);
     for (const std::int32_t id : others) {
-        // The records of a suspect are older than the start of a log that has been emptied since.
-        const bool may_be_stale =
-            are_all_suspect && x_has_one_history && end_of(id) && end_of(id)->epoch < 0;
-        std::optional<bool> is_longer =
-            extends(id, {may_be_stale ? -1 : longest.epoch, longest.offset}, decision);
+        std::optional<bool> is_longer = extends(id, end_of(id), longest, decision);
         if (is_longer.value_or(false) &&
             kafka::cut_over_of(end_of(id)->epoch) < kafka::cut_over_of(x_leader_epoch)) {
             // A member that ends later in a copied epoch has a part of that tail, which is then

@@ -46,11 +46,8 @@ class LogComparison {
 
     // For the leader epoch in which the partition has no leader: no log changes during it.
     explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false,
-                           std::int64_t copy_end = INT64_MAX, bool has_one_history = true)
-        : x_leader_epoch(leader_epoch),
-          x_is_restored(is_restored),
-          x_copy_end(copy_end),
-          x_has_one_history(has_one_history) {}
+                           std::int64_t copy_end = INT64_MAX)
+        : x_leader_epoch(leader_epoch), x_is_restored(is_restored), x_copy_end(copy_end) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
@@ -59,6 +56,8 @@ class LogComparison {
                     const std::vector<std::int32_t>& down, bool is_unclean);
     // The replicas, down or silent, that the last decision needed and did not hear. An election without them is unclean.
     const std::vector<std::int32_t>& missing() const { return x_missing; }
+    // Whether they have answered with the longest log, which is empty and has no epoch.
+    bool lacks_epochs() const { return x_lacks_epochs; }
 
     // end is nullopt when the broker does not tell. A lost log is an empty one that is suspect.
     void answered(const Query& query, std::optional<LogEnd> end, bool is_suspect);
@@ -74,20 +73,25 @@ class LogComparison {
         std::optional<LogEnd> end;
         bool is_suspect = false;
     };
+    using Ends = std::map<std::int32_t, std::optional<LogEnd>>;
+
     // The reply so far; the first call adds the query to the decision.
     const Reply& ask(const Query& query, Decision& decision);
     Reply* find(const Query& query);
     // Whether every replica that has answered has told where its log ends.
     bool have_all_told(const std::vector<std::int32_t>& live, Decision& decision);
     // nullopt: that is not known yet.
-    std::optional<bool> extends(std::int32_t broker_id, const LogEnd& shorter, Decision& decision);
+    std::optional<bool> extends(std::int32_t broker_id, const std::optional<LogEnd>& end,
+                                const LogEnd& shorter, Decision& decision);
     std::optional<bool> is_usable_beyond(std::int32_t broker_id, std::int64_t offset,
                                          Decision& decision);
+    // Returns the emptied replicas that may or may not be later than all others.
+    std::optional<std::vector<std::int32_t>> place_emptied(Ends& ends, Decision& decision);
 
     std::int32_t x_leader_epoch;
     bool x_is_restored;
     std::int64_t x_copy_end;  // of a mirror that has been cut over
-    bool x_has_one_history;   // no unclean election is known
+    bool x_lacks_epochs = false;
     std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch
 };

@@ -40,14 +40,20 @@ std::map<kafka::TopicPartition, Told> ends_in(const Response& response) {
     return ends;
 }
 
-events::Event wait_for_replicas(const kafka::TopicPartition& at,
-                                const std::vector<std::int32_t>& missing) {
+events::Event wait_for_replicas(const kafka::TopicPartition& at, const LogComparison& comparison) {
+    const auto missing = fmt::format("{}", fmt::join(comparison.missing(), ", "));
     return {
         kElectionWaits, events::of_partition(at),
-        fmt::format("the partition has no leader: the running members of its ISR may have lost "
-                    "records that brokers {} still have. Start or restart those brokers, or "
-                    "accept the loss with an unclean election",
-                    fmt::join(missing, ", ")),
+        comparison.lacks_epochs()
+            ? fmt::format("the partition has no leader: the longest log, on brokers {}, is empty "
+                          "and has no leader epoch, so the records of the other replicas may be "
+                          "older or newer. An unclean election keeps those records, and the "
+                          "offsets go back, so check the offsets of the consumer groups after it",
+                          missing)
+            : fmt::format("the partition has no leader: the running members of its ISR may have "
+                          "lost records that brokers {} still have. Start or restart those "
+                          "brokers, or accept the loss with an unclean election",
+                          missing),
         fmt::format("kafka-leader-election.sh --election-type unclean --topic {} --partition {}",
                     at.topic, at.partition.value())};
 }
@@ -100,11 +106,7 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     const std::int32_t leader_epoch = partition.state->leader_epoch;
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
-        // Kafka's controller leaves no mark of an unclean election.
-        const bool has_one_history =
-            partition.state->last_unclean_epoch() < 0 && !input.unclean_allowed;
-        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at),
-                                     has_one_history);
+        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at));
     }
     LogComparison& comparison = *partition.comparison;
     const std::vector<std::int32_t> missed = comparison.missing();
@@ -115,7 +117,7 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     if (decision.isr.empty()) {
         if (!comparison.missing().empty() && comparison.missing() != missed) {
-            context.emit(wait_for_replicas(at, comparison.missing()));
+            context.emit(wait_for_replicas(at, comparison));
         }
         return std::nullopt;
     }

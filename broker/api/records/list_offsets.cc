@@ -349,7 +349,11 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
         asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
     answer.error_code =
         wire_code(log.is_suspect() ? ErrorCode::replica_not_available : ErrorCode::none);
-    answer.leader_epoch = end.epoch;
+    // An emptied log shows that it has reached an earlier epoch only when it is asked for that one.
+    const bool tells_reach = last.epoch < 0 && last.end_offset == log.log_start_offset() &&
+                             asked.leader_epoch < asked.current_leader_epoch;
+    answer.leader_epoch =
+        tells_reach ? std::min(asked.leader_epoch, log.epochs().latest()) : end.epoch;
     answer.end_offset =
         asked.leader_epoch == controller::kUsableEndEpoch ? usable_end_of(log) : end.end_offset;
     return true;

@@ -117,7 +117,9 @@ Status set_bounds(LogParts& log, const LoadHints& hints, Random& random) {
         TRY(restart_keeping_records(log, random, "the log ends below its start"));
     }
     segments.set_high_watermark(hints.high_watermark);
-    bool changed = log.epochs().truncate_end(segments.end_offset());
+    // An emptied log keeps the epoch at its end, by which an election tells it from an older log.
+    const bool is_emptied = start > 0 && start == segments.end_offset();
+    bool changed = log.epochs().truncate_end(segments.end_offset() + (is_emptied ? 1 : 0));
     changed |= log.epochs().truncate_start(start);
     return changed || log.durability().unsynced().epochs ? log.durability().write_epochs()
                                                          : Status{};

@@ -233,6 +233,45 @@ def missed_election(cluster, checks):
     checks.equal("the records that the election gave up are set aside", set_aside(former, "risky"), ["new1", "new2"])
 
 
+def emptied_replica(cluster, checks):
+    """The last leader loses its disk. Of the other replicas, one has no records any more, and the other one ends earlier."""
+    short, emptied, wiped = cluster.brokers
+    topics = ("stale", "unclean", "unknown")
+    for topic in topics:
+        create(cluster, topic, 2, 1, 0)
+    short.stop()
+    for topic in topics:
+        write(cluster, topic, "new1", "new2", "new3")
+    order = emptied.folder / "deletion.json"
+    order.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": 4} for topic in topics]}))
+    cluster.tool("kafka-delete-records.sh", "--offset-json-file", order).check_returncode()
+    emptied.stop()
+    wiped.stop()
+    short.start()
+    cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--topic", "unclean", "--partition", "0").check_returncode()
+    write(cluster, "unclean", "later")
+    short.stop()
+    # The state is as Kafka's controller leaves it, with a last leader that has caught up since the election.
+    path = "/brokers/topics/unclean/partitions/0/state"
+    state = json.loads(re.search(r'\{.*"isr".*\}', cluster.shell("get", path))[0])
+    state = {"controller_epoch": state["controller_epoch"], "leader": -1, "version": 1, "leader_epoch": state["leader_epoch"] + 1, "isr": [2]}
+    cluster.shell("set", path, json.dumps(state, separators=(",", ":")))
+    (emptied.data / "unknown-0/leader-epoch-checkpoint").write_text("0\n0\n")
+    shutil.rmtree(wiped.data)
+    emptied.start()
+    emptied.stop()
+    cluster.start()
+    settle(cluster, "stale", 1, {0, 1, 2})
+    checks.equal("deleted records do not come back", values(cluster, "stale"), [])
+    settle(cluster, "unclean", 0, {0, 1, 2})
+    checks.equal("records from after an unclean election stay", values(cluster, "unclean"), ["old", "later"])
+    said = eventually(lambda: re.search(r"unknown-0: .* has no leader epoch.*\((kafka-leader-election.sh .* --partition 0)",
+                                        "".join(broker.log_text(1 << 30) for broker in cluster.brokers)), what="the wait is logged")
+    cluster.tool(*said[1].split()).check_returncode()
+    settle(cluster, "unknown", 0, {0, 1, 2})
+    checks.equal("without an epoch, the command in the message keeps the records", values(cluster, "unknown"), ["old"])
+
+
 def compacted_tail(cluster, checks):
     """An unclean election gives up a record, and a commit marker, because of which the former leader has compacted a value away."""
     short, _, former = cluster.brokers
@@ -309,7 +348,7 @@ def hanging_disk(cluster, checks):
 
 def main(binaries, *names):
     checks = Checks("broker_accidents")
-    scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, compacted_tail, hanging_disk)
+    scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, emptied_replica, compacted_tail, hanging_disk)
     for scene in [scene for scene in (*scenes, java_leader) if scene.__name__ in names] or scenes:
         java, jars = ([2], kafka_jars()) if scene is java_leader else ([], "")
         if jars is None:

@@ -10,6 +10,7 @@ struct Brokers {
     // The leader epoch of each record, by broker. A broker without an entry does not tell, as Kafka's.
     std::map<std::int32_t, std::vector<std::int32_t>> logs;
     std::map<std::int32_t, std::int64_t> usable_ends;  // of the logs with a damaged tail
+    std::map<std::int32_t, std::int32_t> emptied_in;   // the epoch that an emptied log has kept
     std::set<std::int32_t> wiped;                      // they have no log
     std::set<std::int32_t> suspect;                    // their logs may lack records
     std::set<std::int32_t> silent;                     // their answers about logs become overdue
@@ -63,6 +64,9 @@ struct Brokers {
                 const auto end = std::ranges::upper_bound(logs.at(id), asked.leader_epoch);
                 found.end_offset = end - logs.at(id).begin();
                 found.leader_epoch = found.end_offset == 0 ? -1 : *std::prev(end);
+                if (asked.leader_epoch < asked.current_leader_epoch && emptied_in.contains(id)) {
+                    found.leader_epoch = std::min(asked.leader_epoch, emptied_in.at(id));
+                }
                 if (asked.leader_epoch == kUsableEndEpoch && usable_ends.contains(id)) {
                     found.end_offset = usable_ends.at(id);
                 }

@@ -128,6 +128,9 @@ TEST_CASE("a replica outside the ISR that stops answering displaces no member") 
 TEST_CASE("after a restore the latest log of all replicas leads, whatever the ISR of the backup") {
     const auto after_restore = [](std::map<std::int32_t, Ids> logs) {
         Outage cluster({1});
+        if (logs.contains(2) && logs[2].back() < 0) {
+            cluster.emptied_in = {{2, 5}};
+        }
         cluster.logs = std::move(logs);
         cluster.raise_floors(kRestored);
         for (const std::int32_t id : {1, 2}) {
@@ -256,16 +259,27 @@ TEST_CASE("a member that does not tell goes before a suspect and before replicas
     REQUIRE(cluster.elected() == Ids{2});
 }
 
-TEST_CASE("an emptied replica goes before an old one, unless an election was unclean") {
-    const bool was_unclean = GENERATE(false, true);
+TEST_CASE("an emptied replica goes before one with records only if it has reached their epoch") {
+    const std::int32_t reached = GENERATE(2, 3, 4);
     Outage cluster({1});
-    cluster.change_state(
-        "t", 0, [&](PartitionState& changed) { changed.unclean_epoch = was_unclean ? 3 : -1; });
-    cluster.run();
-    cluster.logs = {{1, GENERATE(Ids{}, Ids{3})}, {2, {3, 3}}, {3, {-1, -1, -1}}};
+    cluster.logs = {{1, GENERATE(Ids{}, Ids{1}, Ids{1, 3})}, {2, {1, 3, 3}}, {3, Ids(4, -1)}};
+    cluster.emptied_in = {{3, reached}};
     cluster.suspect = {1};
     cluster.restart_replicas();
-    REQUIRE(cluster.elected() == Ids{was_unclean ? 2 : 3});
+    REQUIRE(cluster.elected() == Ids{reached < 3 ? 2 : 3});
+}
+
+TEST_CASE("an emptied replica without an epoch is weighed against records only by an order") {
+    Outage cluster({1});
+    cluster.logs = {{1, {1}}, {2, {1, 3}}, {3, {-1, -1, -1}}};
+    cluster.suspect = {1};
+    cluster.restart_replicas();
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    cluster.active()->take(cluster.active()->controller.elect_leaders(
+        ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{2});
+    REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() > 5);
 }
 
 TEST_CASE("an election goes on without a silent replica, but not without the whole ISR") {
@@ -455,6 +469,7 @@ TEST_CASE("a replica that retention has emptied goes before a suspect that ends 
     const Ids own = GENERATE(Ids{}, Ids{-1}, Ids{1}, Ids{1, 1, 1});
     Outage cluster({1});
     cluster.logs = {{1, own}, {2, {-1, -1}}, {3, {-1, -1, -1}}};
+    cluster.emptied_in = {{2, 1}};
     cluster.suspect = {1};
     cluster.restart_replicas();
     REQUIRE(cluster.elected() == Ids{own.size() == 3 ? 1 : 3});
