@@ -239,8 +239,11 @@ Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
         co_return fail(Errc::conflict, "the cut has left the window during its check");
     }
     if (report.newest.count > 0) {
-        // What changes from the first listing on has to be read before a check passes.
-        x_before = x_before->size() == 0 ? x_present : x_before;
+        auto merging = x_backup.store().compute<Shared<Inventory>>([now = x_present,
+                                                                    was = x_before] {
+            return Result<Shared<Inventory>>(std::make_shared<Inventory>(now->as_first_seen(*was)));
+        });
+        x_before = CO_TRY(co_await merging);
         co_return report;
     }
     if (x_cuts.empty() || x_cuts.back() != newest->name) {

@@ -253,6 +253,9 @@ void CutDraft::take(std::int32_t broker, std::span<const UploadResult> results) 
         queue.pop_front();
         Led& led = x_led[place];
         Image& image = edit(led);
+        if (result.is_diverged && !has_other_records(result) && !led.needs_proof) {
+            image.leader_epoch = led.position.leader_epoch;  // the epochs have been compared
+        }
         if (!result.problem.empty()) {
             miss(led, result.problem);
             image.rewrite = {};

@@ -23,6 +23,18 @@ const Inventory::Entry* Inventory::find(std::size_t key) const {
     return found != x_entries.end() && found->key == key ? &*found : nullptr;
 }
 
+Inventory Inventory::as_first_seen(const Inventory& before) const {
+    Inventory first = *this;
+    first.x_repeats_choice = true;
+    for (Entry& entry : first.x_entries) {
+        if (const Entry* was = before.find(entry.key)) {
+            entry = *was;
+            entry.is_chosen &= before.x_repeats_choice;
+        }
+    }
+    return first;
+}
+
 bool Inventory::trusts(std::string_view key, std::uint64_t size) const {
     const Entry* entry = find(std::hash<std::string_view>()(key));
     return entry != nullptr && entry->size >= size && !entry->is_chosen;

@@ -31,6 +31,8 @@ class Inventory {
     Sample choose(const Inventory& before, std::optional<Place> place, std::uint64_t budget);
     // The cut may lack tiered objects that later ones need, so those that are chosen now stay so.
     void repeat_choice() { x_repeats_choice = true; }
+    // For a check that has failed: its objects, in the versions that the earlier listing had.
+    Inventory as_first_seen(const Inventory& before) const;
     // Whether the object is listed with at least this size, and was not chosen.
     bool trusts(std::string_view key, std::uint64_t size) const;
     std::size_t size() const { return x_entries.size(); }

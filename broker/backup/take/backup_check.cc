@@ -132,6 +132,7 @@ Job<> BackupCheck::check() {
         x_mend(report.lost_objects);
         x_awaits_round |= !has_damage();
     }
+    doubt_tiers({report.newest.damaged_tiers.begin(), report.newest.damaged_tiers.end()});
     if (report.newest.count > 0) {
         note_damage(*newest, report);
         co_return {};
@@ -168,8 +169,13 @@ void BackupCheck::note_damage(const archive::Cut& newest, const archive::AuditRe
         "{} cannot be restored: {}. The brokers upload again what their disks have. Find out what "
         "deletes or alters objects in the bucket",
         newest.name.describe(), fault);
+}
+
+// The brokers look again after the damage has ended, too, since an object may have been put back.
+void BackupCheck::doubt_tiers(std::set<archive::PartitionId> damaged) {
+    damaged.merge(std::exchange(x_damaged_tiers, damaged));
     kafka::PositionReport tiered;
-    for (const archive::PartitionId& id : report.newest.damaged_tiers) {
+    for (const archive::PartitionId& id : damaged) {
         tiered.positions.push_back({.topic_id = id.topic_id, .index = id.index});
     }
     for (const std::int32_t broker : x_context.live_brokers()) {

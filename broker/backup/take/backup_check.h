@@ -25,6 +25,7 @@ class BackupCheck {
     Job<> keep_checking();
     Job<> check();
     void note_damage(const archive::Cut& newest, const archive::AuditReport& report);
+    void doubt_tiers(std::set<archive::PartitionId> damaged);
     void note_window(const archive::AuditReport& report);
     bool is_whole_cut_unchecked() const;
     Duration pause() const;
@@ -46,7 +47,8 @@ class BackupCheck {
     std::int64_t x_pass_began_ms = -1;
     std::int64_t x_all_read_at_ms = -1;
     std::vector<archive::CutName> x_restorable;
-    std::string x_damage;   // of the newest cut
+    std::string x_damage;  // of the newest cut
+    std::set<archive::PartitionId> x_damaged_tiers;
     std::string x_failure;  // of the last check
     std::string x_window_loss;
     bool x_has_passed_partial = false;  // the last cut that passed lacks partitions

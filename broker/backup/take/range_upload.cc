@@ -14,6 +14,9 @@ using archive::UploadResult;
 
 constexpr std::int64_t kCleanerLimitMillis = 300'000;
 constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
+constexpr const char* kTierLoss =
+    ", and tiered storage has lost some of them. The backup takes no new records there until you "
+    "restore the lost object, or delete the records up to the next one";
 
 std::int64_t horizon_of(const log::PartitionLog& log) {
     return std::min(std::max(log.compaction_reach(), log.compactions().highest_end),
@@ -93,6 +96,7 @@ class RangeUpload {
     PieceWriter& x_writer;
     const UploadOrder& x_order;
     Instant x_deadline;
+    bool x_has_tier_loss = false;
     UploadResult x_result{.reached = x_order.from};
 };
 
@@ -108,7 +112,9 @@ Status RangeUpload::pass_tiered(const replica::Partition& partition) {
                                 : Status();
     }
     // The records then come from the disk, or the cut says that it lacks them.
-    x_result.is_diverged = point->has_loss && x_order.has_tiered;
+    x_has_tier_loss = point->has_loss;
+    x_result.is_diverged =
+        point->has_loss && x_order.has_tiered && x_order.to != archive::kOnlyCompare;
     const bool is_usable = point->figures.segments > 0 &&
                            point->figures.start <= x_order.start_offset &&
                            (log.config().is_tiered() || log.has_remote_part());
@@ -155,9 +161,10 @@ Job<Chunk> RangeUpload::read_next() {
     log::PartitionLog& log = CO_TRY(led())->log();
     const bool is_first = x_result.reached == x_order.from;
     if (x_result.reached < std::min(log.ends().first_segment, x_order.to)) {
-        co_return fail(Errc::not_found,
-                       fmt::format("the records below offset {} left the disk before their upload",
-                                   log.ends().first_segment));
+        co_return fail(
+            Errc::not_found,
+            fmt::format("the records below offset {} left the disk{}", log.ends().first_segment,
+                        x_has_tier_loss ? kTierLoss : " before their upload"));
     }
     auto chunk = co_await read_chunk(
         log, {.offset = x_result.reached,

@@ -128,17 +128,37 @@ def tiered_loss(rig):
     rig.passed("what no disk has any more fails the status")
 
 
-def lost_object_and_disk(rig):
-    store, site, backups = begin(rig, settings=SHORT_WINDOW)
-    site.fill(place := site.create("events", settings=TIERED), 4)
+def lose_first_object(rig, settings=()):
+    """Moves the first tiered segment to the file "lost". Returns the segments too, once the check has named it."""
+    store, site, backups = begin(rig, settings=[*SHORT_WINDOW, *settings])
+    site.fill(place := site.create("events", settings=TIERED), 5)
     site.write(place, "only-in-the-backup")
     site.write(site.create("other"), "untouched")
     site.await_remote(place)
     backups.await_cut()
-    (_, lost), (start, _), *_ = remote_segments(store, site.prefix(place))
-    (store.folder / lost).unlink()
+    segments = remote_segments(store, site.prefix(place))
+    (store.folder / segments[0][1]).rename(rig.folder / "lost")
     site.restart()
     backups.wait(lambda found: "left the disk" in str(found["missed"]) and not found["last_cut"]["is_whole"], "the cuts are partial")
+    backups.wait(lambda found: segments[0][1] in found["problem"], "the lost segment is named")
+    return store, site, backups, place, segments
+
+
+def lost_object_put_back(rig):
+    store, site, backups, place, ((_, lost), *_) = lose_first_object(rig)
+    site.stop()
+    site.cluster.shell("create", WAITING)
+    site.cluster.shell("set", WAITING, "garbage")
+    site.start()
+    rig.checks.equal("the lost object does not fail the proof of an intact log", await_round(backups), 0)
+    backups.wait(lambda found: lost in found["problem"], "the lost segment is named again")
+    (rig.folder / "lost").rename(store.folder / lost)
+    await_green(backups)
+    rig.checks.check("with the object, the backup is whole again", restored(rig, store, place) == site.values(place))
+
+
+def lost_object_and_disk(rig):
+    store, site, backups, place, (_, (start, _), *_) = lose_first_object(rig)
     backups.restore(topic="other", new_name="again")
     rig.checks.equal("another topic is restored as usual", site.values("again-0"), ["untouched"])
     site.stop()
@@ -160,15 +180,7 @@ def whole_again(rig):
         is_green = not found["problem"] and not found["missed_count"] and found["verified_at_ms"] > 0
         return (is_green or altered in found["problem"]) and found
 
-    store, site, backups = begin(rig, settings=[*SHORT_WINDOW, "millrace.backup.check.bytes=0"])
-    site.fill(place := site.create("events", settings=TIERED), 5)
-    site.await_remote(place)
-    backups.await_cut()
-    (_, lost), (start, altered), *_ = remote_segments(store, site.prefix(place))
-    (store.folder / lost).unlink()
-    site.restart()
-    backups.wait(lambda found: "left the disk" in str(found["missed"]) and not found["last_cut"]["is_whole"], "the cuts are partial")
-    backups.wait(lambda found: lost in found["problem"], "the lost segment is named")
+    store, site, backups, place, (_, (start, altered), *_) = lose_first_object(rig, ["millrace.backup.check.bytes=0"])
     flip(store.folder / altered, 100)
     site.trim(place, start)
     found = backups.wait(settled, "the status judges the whole cut")
@@ -858,7 +870,8 @@ def bucket_rule(rig):
 
 PARTS = [idle_damage, large_backup, tiered_damage, tiered_loss, changed_key, mistyped_key, older_disk, empty_disk, running_clone,
          all_disks_back, damaged_head, stop_under_writes, stop_of_three, stop_in_turn, taken_for_lost, failed_seal, no_bucket, bucket_rule,
-         empty_disk_with_tiering, lost_object_and_disk, whole_again, refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
+         empty_disk_with_tiering, lost_object_put_back, lost_object_and_disk, whole_again,
+         refilled_and_compacted, refilled_in_the_same_epoch, vanished_difference,
          refilled_compacted_and_copied, refilled_without_syncs, automatic_unclean_election, damaged_list_of_waits,
          emptied_by_an_election_and_copied, earlier_unclean_election, lost_while_the_bucket_is_away, lost_mirror,
          mirror_copied_from_a_later_start, older_mirror_failed_over, attached_after_a_loss, order_for_another_partition,

@@ -275,11 +275,26 @@ TEST_CASE_METHOD(TenRecords,
 }
 
 TEST_CASE_METHOD(TenRecords, "A loss in tiered storage is mended from the log despite the guard") {
+    epoch = 6;
     CutDraft next = draft(20);
     next.take(2, std::vector{UploadResult{.is_diverged = true, .has_tier = true}});
     REQUIRE(next.shrunk().empty());
     REQUIRE(next.orders_for(2, 1).at(0).from == 0);
-    REQUIRE(next.cut().topics.at(id)->partitions[0]->pieces == image.pieces);
+    const Image& kept = *next.cut().topics.at(id)->partitions[0];
+    REQUIRE((kept.pieces == image.pieces && kept.leader_epoch == 6));
+}
+
+TEST_CASE_METHOD(ListedBucket, "An object that changes while the checks fail is read afterwards") {
+    add_packs(1, 7);
+    for (const char* version : {"first", "second", "second"}) {
+        objects.front().version = version;
+        const Inventory before = inventory;
+        check(0);
+        inventory = inventory.as_first_seen(before);
+    }
+    check(0);
+    REQUIRE(!inventory.trusts(pack(1), 100));
+    REQUIRE(inventory.trusts(pack(2), 100));
 }
 
 }  // namespace evidence_test
