@@ -55,7 +55,8 @@ std::optional<bool> LogComparison::extends(std::int32_t broker_id, const std::op
     if (!end || end->offset <= shorter.offset || end->epoch < shorter.epoch) {
         return false;
     }
-    if (shorter.offset == 0 || shorter.epoch < 0 || end->epoch == shorter.epoch) {
+    const bool is_emptied = ask({broker_id, x_leader_epoch}, decision).end->epoch < 0;
+    if (shorter.offset == 0 || shorter.epoch < 0 || end->epoch == shorter.epoch || is_emptied) {
         return true;
     }
     const Reply& shared = ask({broker_id, shorter.epoch}, decision);
@@ -74,34 +75,40 @@ std::optional<bool> LogComparison::is_usable_beyond(std::int32_t broker_id, std:
     return usable.end && usable.end->offset > offset;
 }
 
-// A log that retention has emptied ends without an epoch. If it has reached the epoch of the latest
-// log with records, those records were deleted by order, and the emptied logs continue that epoch.
-// Otherwise it may predate an unclean election, of which Kafka's controller leaves no mark.
+// A log that retention has emptied ends without an epoch, but may have kept the last one that it
+// knew. If that is not below the epoch of the latest records, those were deleted by order, and the
+// emptied logs go first. Otherwise they count as lost: they may predate an unclean election, of
+// which Kafka's controller leaves no mark.
 std::optional<std::vector<std::int32_t>> LogComparison::place_emptied(Ends& ends,
                                                                       Decision& decision) {
     const LogEnd latest = std::ranges::max(ends | std::views::values).value_or(LogEnd{});
     std::vector<LogEnd*> emptied;
     std::vector<std::int32_t> unknown;
     bool waits = false;
-    bool is_proved = false;
+    std::int32_t reached = -1;
     for (auto& [id, end] : ends) {
-        if (latest.epoch < 0 || !end || end->epoch >= 0 || end->offset < latest.offset) {
+        if (!end || end->epoch >= 0 || end->offset < std::max<std::int64_t>(latest.offset, 1)) {
             continue;
         }
-        const Reply& reply = ask({id, latest.epoch}, decision);
-        const std::int32_t reached = reply.end.value_or(LogEnd{}).epoch;
-        waits = waits || reply.state == Reply::State::awaited;
-        is_proved = is_proved || reached == latest.epoch;
+        const Reply& reply = ask({id, x_leader_epoch - 1}, decision);
+        if (reply.state == Reply::State::timed_out) {
+            x_missing.push_back(id);
+        }
+        waits = waits || reply.state != Reply::State::answered;
         emptied.push_back(&*end);
-        if (reached < 0 && end->offset > latest.offset) {
+        // A link that has rewound its mirror may use an epoch again. It leaves the same mark.
+        const std::int32_t kept = reply.end.value_or(LogEnd{}).epoch;
+        if (kept >= 0 && std::max(kept, latest.epoch) >= x_unclean_epoch) {
+            reached = std::max(reached, kept);
+        } else if (end->offset > latest.offset) {
             unknown.push_back(id);
         }
     }
-    if (is_proved) {
-        std::ranges::for_each(emptied, [&](LogEnd* end) { end->epoch = latest.epoch; });
-        unknown.clear();
+    const bool is_proved = reached >= latest.epoch;
+    for (LogEnd* end : emptied) {
+        *end = is_proved ? LogEnd{reached, end->offset} : LogEnd{};
     }
-    return waits ? std::nullopt : std::optional(unknown);
+    return waits ? std::nullopt : std::optional(is_proved ? std::vector<std::int32_t>() : unknown);
 }
 
 bool LogComparison::have_all_told(const std::vector<std::int32_t>& live, Decision& decision) {
@@ -146,7 +153,9 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
         if (!silent.empty()) {
             return decision;
         }
-        if (!down.empty() && !is_unclean) {
+        std::ranges::copy_if(others, std::back_inserter(x_missing),
+                             [&](std::int32_t id) { return !x_is_restored && !ends.at(id); });
+        if (!x_missing.empty() && !is_unclean) {
             // An unclean election that somebody asks for sends no queries, so those it needs go out now.
             decision.queries = decide(live, isr, down, true).queries;
             return decision;

@@ -7,7 +7,7 @@
 //   members are suspect, a damaged and uncommitted tail does not count, because no replica could repair or copy it.
 //   A tail of a mirror that has been cut over since counts only against a suspect member that lacks committed records;
 // - a replica that knows that it may have lost records is suspect. When all members that answer are, any replica may be the one that
-//   has those records: nobody leads until all have answered;
+//   has those records: nobody leads until all have told their ends;
 // - a broker that does not tell, as Apache Kafka's, is elected as Kafka would, but before an empty or suspect log;
 // - after a restore of the coordinators the ISR is out of date, so every replica counts as a suspect member.
 #pragma once
@@ -46,17 +46,20 @@ class LogComparison {
 
     // For the leader epoch in which the partition has no leader: no log changes during it.
     explicit LogComparison(std::int32_t leader_epoch, bool is_restored = false,
-                           std::int64_t copy_end = INT64_MAX)
-        : x_leader_epoch(leader_epoch), x_is_restored(is_restored), x_copy_end(copy_end) {}
+                           std::int64_t copy_end = INT64_MAX, std::int32_t unclean_epoch = -1)
+        : x_leader_epoch(leader_epoch),
+          x_is_restored(is_restored),
+          x_copy_end(copy_end),
+          x_unclean_epoch(unclean_epoch) {}
     std::int32_t leader_epoch() const { return x_leader_epoch; }
 
     // live: the live replicas in the order of the assignment. isr: those of them that are in the ISR. down: the other replicas; an
     // unclean election does not wait for them.
     Decision decide(const std::vector<std::int32_t>& live, const std::vector<std::int32_t>& isr,
                     const std::vector<std::int32_t>& down, bool is_unclean);
-    // The replicas, down or silent, that the last decision needed and did not hear. An election without them is unclean.
+    // The replicas, down, silent or Kafka's, that the last decision needed and did not hear. An election without them is unclean.
     const std::vector<std::int32_t>& missing() const { return x_missing; }
-    // Whether they have answered with the longest log, which is empty and has no epoch.
+    // Whether they have answered with the longest log, which is empty and has no usable epoch.
     bool lacks_epochs() const { return x_lacks_epochs; }
 
     // end is nullopt when the broker does not tell. A lost log is an empty one that is suspect.
@@ -90,7 +93,8 @@ class LogComparison {
 
     std::int32_t x_leader_epoch;
     bool x_is_restored;
-    std::int64_t x_copy_end;  // of a mirror that has been cut over
+    std::int64_t x_copy_end;       // of a mirror that has been cut over
+    std::int32_t x_unclean_epoch;  // the last one that is known
     bool x_lacks_epochs = false;
     std::vector<std::int32_t> x_missing;
     std::map<std::int32_t, std::map<std::int32_t, Reply>> x_replies;  // by broker and epoch

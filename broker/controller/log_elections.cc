@@ -46,13 +46,14 @@ events::Event wait_for_replicas(const kafka::TopicPartition& at, const LogCompar
         kElectionWaits, events::of_partition(at),
         comparison.lacks_epochs()
             ? fmt::format("the partition has no leader: the longest log, on brokers {}, is empty "
-                          "and has no leader epoch, so the records of the other replicas may be "
-                          "older or newer. An unclean election keeps those records, and the "
-                          "offsets go back, so check the offsets of the consumer groups after it",
+                          "and has no usable leader epoch, so the records of the other replicas "
+                          "may be older or newer. An unclean election keeps those records, and the "
+                          "offsets go back, so check the offsets of the consumer groups after it. "
+                          "If those records have expired since, restart their brokers instead",
                           missing)
             : fmt::format("the partition has no leader: the running members of its ISR may have "
                           "lost records that brokers {} still have. Start or restart those "
-                          "brokers, or accept the loss with an unclean election",
+                          "brokers as Millrace, or accept the loss with an unclean election",
                           missing),
         fmt::format("kafka-leader-election.sh --election-type unclean --topic {} --partition {}",
                     at.topic, at.partition.value())};
@@ -106,7 +107,8 @@ std::optional<PartitionState> compare_logs(ControlContext& context, const kafka:
     }
     const std::int32_t leader_epoch = partition.state->leader_epoch;
     if (!partition.comparison || partition.comparison->leader_epoch() != leader_epoch) {
-        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at));
+        partition.comparison.emplace(leader_epoch, is_restored, context.options.copy_end(at),
+                                     partition.state->last_unclean_epoch());
     }
     LogComparison& comparison = *partition.comparison;
     const std::vector<std::int32_t> missed = comparison.missing();

@@ -500,6 +500,9 @@ void Fetcher::append(Entry& entry, Partition& partition,
     if (!adopt_if_doubtful(entry.second, partition.log(), start)) {
         (void)partition.log().advance_log_start_offset(start);
     }
+    if (all.empty() && answer.high_watermark == partition.log().log_end_offset()) {
+        log::note_followed_epoch(partition.log(), partition.leadership().leader_epoch);
+    }
     entry.second.has_leader_start = true;
 }
 

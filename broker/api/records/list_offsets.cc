@@ -349,7 +349,7 @@ bool tell_end_without_leader(Services& services, const std::string& topic, const
         asked.leader_epoch >= last.epoch ? last : log.end_of_epoch(asked.leader_epoch);
     answer.error_code =
         wire_code(log.is_suspect() ? ErrorCode::replica_not_available : ErrorCode::none);
-    // An emptied log shows that it has reached an earlier epoch only when it is asked for that one.
+    // An emptied log tells the epoch that it has kept only when it is asked for an earlier epoch.
     const bool tells_reach = last.epoch < 0 && last.end_offset == log.log_start_offset() &&
                              asked.leader_epoch < asked.current_leader_epoch;
     answer.leader_epoch =

@@ -89,6 +89,16 @@ void note_gaps(PartitionLog& log, BytesView records, std::int64_t leader_stable)
 }
 
 // A failure of the queued changes takes the log offline.
+void note_followed_epoch(PartitionLog& log, std::int32_t leader_epoch) {
+    LogParts& parts = log.parts();
+    const std::int64_t end = log.log_end_offset();
+    if (log.epochs().latest() < 0 && end > 0 && end == log.log_start_offset() &&
+        log.config().mirror == MirrorRole::none && parts.life().is_working() &&
+        !parts.life().is_paused() && parts.epochs().assign(leader_epoch, end)) {
+        parts.durability().save_epochs();
+    }
+}
+
 void adopt_doubtful_start(PartitionLog& log, std::int64_t start, std::int32_t leader_id) {
     LogParts& parts = log.parts();
     if (start <= log.log_start_offset() || parts.life().is_paused()) {

@@ -49,4 +49,8 @@ Status set_inherited_reach(LogParts& log, std::int64_t reach);
 void adopt_doubtful_start(PartitionLog& log, std::int64_t start, std::int32_t leader_id);
 void remove_kept_files(LogParts& log);
 
+// For a follower that has all of its leader's log. If it has started anew and has no records, this
+// epoch is what tells it from a replica that an unclean election has left behind.
+void note_followed_epoch(PartitionLog& log, std::int32_t leader_epoch);
+
 }  // namespace millrace::broker::log

@@ -236,7 +236,7 @@ def missed_election(cluster, checks):
 def emptied_replica(cluster, checks):
     """The last leader loses its disk. Of the other replicas, one has no records any more, and the other one ends earlier."""
     short, emptied, wiped = cluster.brokers
-    topics = ("stale", "unclean", "unknown")
+    topics = ("stale", "unclean", "unknown", "anew")
     for topic in topics:
         create(cluster, topic, 2, 1, 0)
     short.stop()
@@ -245,6 +245,11 @@ def emptied_replica(cluster, checks):
     order = emptied.folder / "deletion.json"
     order.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": 4} for topic in topics]}))
     cluster.tool("kafka-delete-records.sh", "--offset-json-file", order).check_returncode()
+    emptied.stop()
+    shutil.rmtree(emptied.data / "anew-0")
+    emptied.start()
+    eventually(lambda: (emptied.data / "anew-0/leader-epoch-checkpoint").read_text().endswith(" 4\n"), ignore=OSError,
+               what="the replica that has started anew notes its leader's epoch")
     emptied.stop()
     wiped.stop()
     short.start()
@@ -262,10 +267,11 @@ def emptied_replica(cluster, checks):
     emptied.stop()
     cluster.start()
     settle(cluster, "stale", 1, {0, 1, 2})
-    checks.equal("deleted records do not come back", values(cluster, "stale"), [])
+    settle(cluster, "anew", 1, {0, 1, 2})
+    checks.equal("deleted records do not come back", values(cluster, "stale") + values(cluster, "anew"), [])
     settle(cluster, "unclean", 0, {0, 1, 2})
     checks.equal("records from after an unclean election stay", values(cluster, "unclean"), ["old", "later"])
-    said = eventually(lambda: re.search(r"unknown-0: .* has no leader epoch.*\((kafka-leader-election.sh .* --partition 0)",
+    said = eventually(lambda: re.search(r"unknown-0: .* has no usable leader epoch.*\((kafka-leader-election.sh .* --partition 0)",
                                         "".join(broker.log_text(1 << 30) for broker in cluster.brokers)), what="the wait is logged")
     cluster.tool(*said[1].split()).check_returncode()
     settle(cluster, "unknown", 0, {0, 1, 2})
