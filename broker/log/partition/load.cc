@@ -1,5 +1,7 @@
 #include "broker/log/partition/load.h"
 
+#include <ranges>
+
 #include "broker/events/event.h"
 #include "broker/log/format/careful_read.h"
 #include "broker/log/format/checkpoints.h"
@@ -196,6 +198,28 @@ Status load_producers(LogParts& log, LogView& view) {
     return {};
 }
 
+// A crash can bring back deleted records after their epochs have left the file. Without those, a
+// leader would overlook that a follower has other records there.
+Status restore_first_epochs(LogParts& log, LogView& view, const LoadHints& hints) {
+    const std::int64_t start = std::max(hints.log_start_offset, log.segments().begin()->first);
+    const auto first = log.epochs().start_after(start);
+    if (!first || log.epochs().epoch_at(start) >= 0) {
+        return {};
+    }
+    // Old message formats have no epochs, and a fall of the epoch removes the earlier entries.
+    const std::int32_t before =
+        TRY(read_epochs(view, first->start_offset - 1, first->start_offset)).latest();
+    if (before < 0 || before > first->epoch) {
+        return {};
+    }
+    const LeaderEpochs found = TRY(read_epochs(view, start, first->start_offset));
+    for (const EpochStart& entry : found.entries() | std::views::reverse) {
+        log.epochs().amend(entry);
+    }
+    log.epochs().truncate_start(start);
+    return {};
+}
+
 Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent& content,
                      Random& random) {
     const std::vector<EpochStart> stored_epochs = log.epochs().entries();
@@ -218,7 +242,9 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
     if (!content.has_epochs && has_records(log)) {
         log_warning("log", "{} is missing or damaged, and is built again from the batches",
                     log.path_of(kLeaderEpochFile));
-        log.epochs() = TRY(read_epochs(view));
+        log.epochs() = TRY(read_epochs(view, 0, log.segments().end_offset()));
+    } else if (!hints.clean) {
+        TRY(restore_first_epochs(log, view, hints));
     }
     if (!content.has_epochs || log.epochs().entries() != stored_epochs) {
         TRY(log.durability().write_epochs());

@@ -133,7 +133,7 @@ Result<std::vector<BatchHeader>> read_recent_headers(LogView& view, std::int64_t
     return headers;
 }
 
-Result<LeaderEpochs> read_epochs(LogView& view) {
+Result<LeaderEpochs> read_epochs(LogView& view, std::int64_t from, std::int64_t end_offset) {
     LeaderEpochs epochs;
     std::optional<BatchHeader> before;
     const auto assign = [&](BatchCursor& cursor, const BatchHeader& header) -> Status {
@@ -144,7 +144,7 @@ Result<LeaderEpochs> read_epochs(LogView& view) {
         before = header;
         return {};
     };
-    TRY(visit_batches(view, 0, view.segments().end_offset(), assign));
+    TRY(visit_batches(view, from, end_offset, assign));
     return epochs;
 }
 

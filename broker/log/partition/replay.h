@@ -26,8 +26,8 @@ std::optional<AbortedEntry> apply_batch(ProducerState& producers, const BatchHea
 
 // Reads the headers of the batches among the kRecentOffsets before end_offset.
 Result<std::vector<BatchHeader>> read_recent_headers(LogView& view, std::int64_t end_offset);
-// Reads the header of every batch of the view.
-Result<LeaderEpochs> read_epochs(LogView& view);
+// Reads the header of every batch of [from, end_offset).
+Result<LeaderEpochs> read_epochs(LogView& view, std::int64_t from, std::int64_t end_offset);
 
 // A producer state that is being built. All calls block.
 class ProducerReplay {

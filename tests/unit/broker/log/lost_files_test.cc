@@ -565,4 +565,20 @@ TEST_CASE("A truncation builds a transaction index again that it cannot read") {
     REQUIRE(aborted_in(disk.log()) == aborted);
 }
 
+TEST_CASE("Deleted records that a crash brings back get their leader epochs again") {
+    Disk disk;
+    for (const std::int32_t epoch : {1, 1, 2, 3, 3}) {
+        REQUIRE(append(disk.log(), make_batch({.records = 1}), epoch).ok());
+    }
+    disk.stop(true);
+    disk.remove("/logs", "cleanshutdown");
+    // The deletion had reached the file of the epochs, but not the checkpoint of the start.
+    disk.files.put(
+        kFolder + std::string(kLeaderEpochFile),
+        as_bytes(GENERATE(as<std::string_view>(), "0\n1\n3 3\n", "0\n1\n3 4\n", "0\n1\n3 5\n")));
+    disk.start();
+    REQUIRE(disk.log().log_start_offset() == 0);
+    REQUIRE(disk.log().epochs().entries() == std::vector<EpochStart>{{1, 0}, {2, 2}, {3, 3}});
+}
+
 }  // namespace lost_files_test
