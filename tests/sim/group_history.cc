@@ -49,8 +49,6 @@ void GroupHistory::offset_read(std::int32_t partition, std::int64_t floor, std::
         x_report(fmt::format("the group's offset of partition {} is {}, which nobody committed",
                              partition, offset));
     }
-    std::int64_t& greatest = x_floors.try_emplace(partition, kNothing).first->second;
-    greatest = std::max(greatest, offset);
 }
 
 }  // namespace millrace::sim

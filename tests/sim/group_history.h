@@ -1,7 +1,8 @@
 // What the members of one consumer group saw, and whether a coordinator that loses nothing could have answered so.
 //
-// Rules: a partition has one owner in a generation; an offset that is read is at least what had been acknowledged, and what
-// anybody had read, before it was asked for, as every member commits more than it has read; it was committed by somebody.
+// Rules: a partition has one owner in a generation; an offset that is read is at least what had been acknowledged before
+// it was asked for; it was committed by somebody. An earlier read promises nothing: as in Kafka, a new coordinator loads its log to
+// the end, and so serves commits that are not acknowledged yet.
 #pragma once
 
 #include <cstdint>
