@@ -120,7 +120,11 @@ Job<> Audit::take_inventory(const Cut& newest, std::uint64_t budget) {
         [inventory, before = x_before, place = x_place, budget] {
             return Result<Inventory::Sample>(inventory->choose(*before, place, budget));
         });
-    x_sample = CO_TRY(co_await choosing);
+    Inventory::Sample sample = CO_TRY(co_await choosing);
+    // A check that has failed has not looked at the chains of its suspects.
+    sample.suspect_births.insert(x_sample.suspect_births.lower_bound(x_first),
+                                 x_sample.suspect_births.end());
+    x_sample = std::move(sample);
     if (lacks_uploads(newest)) {
         inventory->repeat_choice();
     }
@@ -251,6 +255,7 @@ Job<AuditReport> Audit::run(Shared<Cut> newest, std::uint64_t budget) {
     }
     if (report.earlier.count == 0) {
         x_damaged_cut = CO_TRY(co_await find_last_damage(report.earlier));
+        x_sample.suspect_births.clear();
         if (!lacks_uploads(*newest)) {
             report.ends_pass = !x_sample.reached;
             x_place = x_sample.reached;
