@@ -53,7 +53,8 @@ events::Event wait_for_replicas(const kafka::TopicPartition& at, const LogCompar
                           missing)
             : fmt::format("the partition has no leader: the running members of its ISR may have "
                           "lost records that brokers {} still have. Start or restart those "
-                          "brokers as Millrace, or accept the loss with an unclean election",
+                          "brokers as Millrace. To accept the loss instead, stop any that hang, "
+                          "and run an unclean election",
                           missing),
         fmt::format("kafka-leader-election.sh --election-type unclean --topic {} --partition {}",
                     at.topic, at.partition.value())};

@@ -497,23 +497,16 @@ void Fetcher::append(Entry& entry, Partition& partition,
     x_options.throttle.record(entry.first, records.size(), x_runtime.loop.now());
     // What the leader has deleted goes here too, as far as it is committed.
     const std::int64_t start = std::min(answer.log_start_offset, partition.high_watermark());
-    if (!adopt_if_doubtful(entry.second, partition.log(), start)) {
+    if (is_start_doubtful(entry.second)) {
+        log::adopt_doubtful_start(partition.log(), start, x_options.leader_id);
+    } else {
         (void)partition.log().advance_log_start_offset(start);
     }
-    if (all.empty() && answer.high_watermark == partition.log().log_end_offset()) {
+    // Kafka keeps no epochs for old message formats, and would refuse a fetch that names one.
+    if (all.empty() && !x_is_leader_kafka && answer.high_watermark == entry.second.offset) {
         log::note_followed_epoch(partition.log(), partition.leadership().leader_epoch);
     }
     entry.second.has_leader_start = true;
-}
-
-// At a restart, Kafka takes its first segment for the log start. Only a later rise is an order.
-bool Fetcher::adopt_if_doubtful(const Followed& followed, log::PartitionLog& log,
-                                std::int64_t start) const {
-    const bool is_doubtful = x_is_leader_kafka && !followed.has_leader_start;
-    if (is_doubtful) {
-        log::adopt_doubtful_start(log, start, x_options.leader_id);
-    }
-    return is_doubtful;
 }
 
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
@@ -532,7 +525,9 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
             {kReplicaRestarted, events::of_partition(entry.first), "the replica starts anew",
              fmt::format("at offset {}", start->offset),
              fmt::format("the log of broker {} begins there", x_options.leader_id)});
-        if (!adopt_if_doubtful(entry.second, log, start->offset)) {
+        if (is_start_doubtful(entry.second)) {
+            log::adopt_doubtful_start(log, start->offset, x_options.leader_id);
+        } else {
             (void)log.truncate_fully_and_start_at(start->offset);
         }
     } else if (const auto* tiered = std::get_if<Follower::StartFromBucket>(&step)) {

@@ -105,9 +105,10 @@ class Fetcher {
     bool take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
-    // Returns false if the start is an order to delete, which is left to the caller.
-    bool adopt_if_doubtful(const Followed& followed, log::PartitionLog& log,
-                           std::int64_t start) const;
+    // At a restart, Kafka takes its first segment for the log start. Only a later rise is an order.
+    bool is_start_doubtful(const Followed& followed) const {
+        return x_is_leader_kafka && !followed.has_leader_start;
+    }
     void perform(const Follower::Step& step, Entry& entry, Partition& partition);
     void cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut);
     void truncate(Partition& partition, std::int64_t new_end);

@@ -1,60 +1,12 @@
 // Elections among replicas that were restarted and may have lost records.
 #include <catch2/catch.hpp>
 
-#include "lib/kafka/cut_over_epochs.h"
-#include "tests/unit/broker/controller/cluster.h"
+#include "tests/unit/broker/controller/outage.h"
 
 namespace millrace::broker::controller::logs_test {
 namespace {
 
-using Ids = std::vector<std::int32_t>;
-
 const EpochFloors kRestored{.leader_epoch = 1'100, .waiting_epoch = 100, .controller_epoch = 50};
-
-// Broker 9 controls; 1, 2 and 3 hold the partition, which is in leader epoch 5 under broker 1.
-struct Outage : Cluster {
-    explicit Outage(const Ids& isr) {
-        start(9);
-        run();
-        start_replicas();
-        create("t",
-               R"({"version":3,"topic_id":"CbYPrXjGRc6cjM5MdPgbEA","partitions":{"0":[1,2,3]}})");
-        run();
-        change_state("t", 0, [&](PartitionState& changed) {
-            changed.isr = isr;
-            changed.leader_epoch = 5;
-        });
-        run();
-    }
-    void start_replicas() {
-        for (const std::int32_t id : {1, 2, 3}) {
-            start(id);
-        }
-    }
-    void restart_replicas() {
-        for (const std::int32_t id : {1, 2, 3}) {
-            kill(id);
-        }
-        run();
-        start_replicas();
-    }
-    // The brokers have recognized a restore, and raised the floors.
-    void raise_floors(const EpochFloors& floors) {
-        for (const std::int32_t id : {1, 2, 3, 9}) {
-            kill(id);
-        }
-        zk.put("/controller_epoch", encode_controller_epoch(60));
-        zk.put(std::string(paths::kHistory), encode(HistoryRecord{.floors = floors}));
-        start(9);
-    }
-    // The ISR when all has come to rest; its first member leads.
-    Ids elected() {
-        run();
-        const PartitionState state = *zk.state("t", 0);
-        REQUIRE(state.leader == state.isr.front());
-        return state.isr;
-    }
-};
 
 Ids elected(const Ids& isr, std::map<std::int32_t, Ids> logs) {
     Outage cluster(isr);
@@ -272,76 +224,6 @@ TEST_CASE("a suspect waits for a replica outside the ISR that does not tell") {
     cluster.run();
     cluster.start(3);
     REQUIRE(cluster.elected() == Ids{3});
-}
-
-TEST_CASE("an emptied replica goes before one with records only if it has reached their epoch") {
-    const std::int32_t reached = GENERATE(2, 3, 4);
-    Outage cluster({1});
-    cluster.logs = {{1, GENERATE(Ids{}, Ids{1}, Ids{1, 3})}, {2, {1, 3, 3}}, {3, Ids(4, -1)}};
-    cluster.emptied_in = {{3, reached}};
-    cluster.suspect = {1};
-    cluster.restart_replicas();
-    REQUIRE(cluster.elected() == Ids{reached < 3 ? 2 : 3});
-}
-
-TEST_CASE("an emptied suspect from before an unclean election does not displace later records") {
-    Outage cluster({1});
-    cluster.logs = {{1, Ids(4, -1)}, {2, {1, 3}}, {3, {}}};
-    cluster.emptied_in = {{1, 1}};
-    cluster.suspect = {1};
-    cluster.restart_replicas();
-    REQUIRE(cluster.elected() == Ids{2});
-}
-
-TEST_CASE("one emptied replica that has reached the records' epoch speaks for a longer one") {
-    Outage cluster({1});
-    cluster.logs = {{1, {1}}, {2, Ids(2, -1)}, {3, Ids(3, -1)}};
-    cluster.emptied_in = {{2, 4}};
-    cluster.suspect = {1};
-    cluster.restart_replicas();
-    REQUIRE(cluster.elected() == Ids{3});
-}
-
-TEST_CASE("an emptied replica without a usable epoch is weighed against records only by an order") {
-    const std::int32_t emptied = GENERATE(1, 3);
-    Outage cluster({1});
-    cluster.logs = {{1, {1}}, {2, {1, 3}}, {3, {1}}};
-    cluster.logs[emptied] = Ids(3, -1);
-    if (GENERATE(false, true)) {
-        // A link has rewound its mirror, and has used the epoch again.
-        cluster.emptied_in = {{emptied, 3}};
-        cluster.change_state("t", 0, [](PartitionState& changed) { changed.unclean_epoch = 5; });
-        cluster.run();
-    }
-    cluster.suspect = {1};
-    cluster.restart_replicas();
-    cluster.run();
-    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
-    cluster.active()->take(cluster.active()->controller.elect_leaders(
-        ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
-    REQUIRE(cluster.elected() == Ids{2});
-    REQUIRE(cluster.zk.state("t", 0)->last_unclean_epoch() > 5);
-}
-
-TEST_CASE("an emptied replica that stops answering is waited for, even by an unclean election") {
-    LogComparison comparison(7);
-    (void)comparison.decide({1, 2}, {1}, {}, true);
-    comparison.answered({1, 7}, LogEnd{3, 10}, true);
-    comparison.answered({2, 7}, LogEnd{-1, 20}, false);
-    comparison.timed_out(comparison.decide({1, 2}, {1}, {}, true).queries.at(0));
-    REQUIRE(comparison.decide({1, 2}, {1}, {}, true).isr.empty());
-    REQUIRE((comparison.missing() == Ids{2} && !comparison.lacks_epochs()));
-}
-
-TEST_CASE("an emptied replica that has taken writes since a cut-over is no given-up tail") {
-    const std::int32_t epoch = kafka::kCutOverStep + 7;
-    LogComparison comparison(epoch, false, 10, kafka::kCutOverStep);
-    (void)comparison.decide({1, 2}, {1}, {}, false);
-    comparison.answered({1, epoch}, GENERATE(LogEnd{3, 10}, LogEnd{-1, 15}), true);
-    comparison.answered({2, epoch}, LogEnd{-1, 20}, false);
-    comparison.answered(comparison.decide({1, 2}, {1}, {}, false).queries.at(0),
-                        LogEnd{epoch - 2, 20}, false);
-    REQUIRE(comparison.decide({1, 2}, {1}, {}, false).isr == Ids{2});
 }
 
 TEST_CASE("an election goes on without a silent replica, but not without the whole ISR") {
