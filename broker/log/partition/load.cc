@@ -244,7 +244,9 @@ Status load_segments(LogParts& log, const LoadHints& hints, const FolderContent&
                     log.path_of(kLeaderEpochFile));
         log.epochs() = TRY(read_epochs(view, 0, log.segments().end_offset()));
     } else if (!hints.clean) {
-        TRY(restore_first_epochs(log, view, hints));
+        // These records were deleted, so the log does without the epochs of unreadable ones.
+        const Status restored = restore_first_epochs(log, view, hints);
+        TRY(restored || restored.error().code != Errc::busy ? Status() : restored);
     }
     if (!content.has_epochs || log.epochs().entries() != stored_epochs) {
         TRY(log.durability().write_epochs());

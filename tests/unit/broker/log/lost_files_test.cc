@@ -567,18 +567,18 @@ TEST_CASE("A truncation builds a transaction index again that it cannot read") {
 
 TEST_CASE("Deleted records that a crash brings back get their leader epochs again") {
     Disk disk;
-    for (const std::int32_t epoch : {1, 1, 2, 3, 3}) {
-        REQUIRE(append(disk.log(), make_batch({.records = 1}), epoch).ok());
+    for (std::int32_t offset = 0; offset < 35; ++offset) {
+        REQUIRE(append(disk.log(), make_batch({}), 1 + std::min(offset / 2, 2)).ok());
     }
     disk.stop(true);
     disk.remove("/logs", "cleanshutdown");
     // The deletion had reached the file of the epochs, but not the checkpoint of the start.
     disk.files.put(
         kFolder + std::string(kLeaderEpochFile),
-        as_bytes(GENERATE(as<std::string_view>(), "0\n1\n3 3\n", "0\n1\n3 4\n", "0\n1\n3 5\n")));
+        as_bytes(GENERATE(as<std::string_view>(), "0\n1\n3 6\n", "0\n1\n3 4\n", "0\n1\n3 35\n")));
     disk.start();
     REQUIRE(disk.log().log_start_offset() == 0);
-    REQUIRE(disk.log().epochs().entries() == std::vector<EpochStart>{{1, 0}, {2, 2}, {3, 3}});
+    REQUIRE(disk.log().epochs().entries() == std::vector<EpochStart>{{1, 0}, {2, 2}, {3, 4}});
 }
 
 }  // namespace lost_files_test
