@@ -88,9 +88,12 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
         producer->batches.empty()) {
         return false;
     }
-    // The batch may follow one that damage hides until the repair.
-    if (const std::int64_t last = producer->batches.back().last_offset;
-        last < x_state.last_unread() && !x_log.life().is_only_replica() && has_damage_from(last)) {
+    // The batch may follow one that damage hides until the repair. A snapshot that was taken beside
+    // the damage does not say what it lacks, so a gap in the sequence waits too.
+    const std::int64_t last = producer->batches.back().last_offset;
+    const bool has_gap = batch.base_sequence > advance_sequence(producer->last_sequence(), 1);
+    if ((last < x_state.last_unread() || has_gap) && !x_log.life().is_only_replica() &&
+        has_damage_from(last)) {
         return true;
     }
     if (!x_unloaded_end) {

@@ -350,6 +350,9 @@ TEST_CASE("A producer whose last batch is damaged waits for the repair") {
     own.start();
     const bool is_only_replica = GENERATE(false, true);
     own.assign(false, is_only_replica);
+    if (GENERATE(false, true)) {
+        own.log().parts().producers().forget_unread();  // as after a start from a later snapshot
+    }
     REQUIRE(append(own.log(), batch(2), 7).error ==
             (is_only_replica ? kafka::ErrorCode::out_of_order_sequence_number
                              : kafka::ErrorCode::request_timed_out));
