@@ -261,6 +261,7 @@ Status CutOverStage::reverse() {
     workload.is_mirror = true;
     workload.is_writing = true;
     x_sites.source().workload().is_writing = true;
+    x_sites.run_between(1'000, 2'000);  // a commit of the former clients may still be on its way
     // Its group may have gone on committing, and the next promotion would name that as a conflict.
     return x_sites.eventually("the old group has the same offsets on both sides", [&]() -> Status {
         for (const auto& [place, offset] :
