@@ -154,7 +154,7 @@ LogComparison::Decision LogComparison::decide(const std::vector<std::int32_t>& l
             return decision;
         }
         std::ranges::copy_if(others, std::back_inserter(x_missing),
-                             [&](std::int32_t id) { return !x_is_restored && !ends.at(id); });
+                             [&](std::int32_t id) { return !ends.at(id); });
         if (!x_missing.empty() && !is_unclean) {
             // An unclean election that somebody asks for sends no queries, so those it needs go out now.
             decision.queries = decide(live, isr, down, true).queries;

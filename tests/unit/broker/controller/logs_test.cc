@@ -101,8 +101,18 @@ TEST_CASE("after a restore the latest log of all replicas leads, whatever the IS
     REQUIRE(after_restore({{1, {5}}, {2, {5}}, {3, {5, 5}}}) == Ids{3});
     // Retention has emptied the log of broker 2.
     REQUIRE(after_restore({{1, {5}}, {2, {-1, -1}}, {3, {}}}) == Ids{2});
-    // Broker 2 runs Apache Kafka, and must not enter the ISR unseen.
-    REQUIRE(after_restore({{1, {5}}, {3, {5}}}) == Ids{1});
+}
+
+TEST_CASE("after a restore only an order passes over a replica that does not tell") {
+    Outage cluster({1});
+    cluster.logs = {{1, {5}}, {3, {5}}};
+    cluster.raise_floors(kRestored);
+    cluster.start_replicas();
+    cluster.run();
+    REQUIRE(cluster.zk.state("t", 0)->leader == kNoLeader);
+    cluster.active()->take(cluster.active()->controller.elect_leaders(
+        ControlToken(1), ElectionKind::unclean, {{"t", kafka::PartitionId(0)}}));
+    REQUIRE(cluster.elected() == Ids{1});  // broker 2 must not enter the ISR unseen
 }
 
 TEST_CASE("after a restore an unclean election takes the latest of the logs that are there") {
