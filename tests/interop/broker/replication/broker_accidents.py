@@ -259,7 +259,8 @@ def emptied_replica(cluster, checks):
     # The state is as Kafka's controller leaves it, with a last leader that has caught up since the election.
     path = "/brokers/topics/unclean/partitions/0/state"
     state = json.loads(re.search(r'\{.*"isr".*\}', cluster.shell("get", path))[0])
-    state = {"controller_epoch": state["controller_epoch"], "leader": -1, "version": 1, "leader_epoch": state["leader_epoch"] + 1, "isr": [2]}
+    state = {"controller_epoch": state["controller_epoch"], "leader": -1, "version": 1, "leader_epoch": state["leader_epoch"] + 1,
+             "isr": [2]}
     cluster.shell("set", path, json.dumps(state, separators=(",", ":")))
     (emptied.data / "unknown-0/leader-epoch-checkpoint").write_text("0\n0\n")
     shutil.rmtree(wiped.data)
