@@ -218,7 +218,7 @@ std::vector<TimestampAndOffset> PartitionLog::segment_starts() const {
     return starts;
 }
 
-// No start needs an epoch without records, so an election writes nothing unless the epoch falls.
+// A new epoch has no records yet, so an election writes nothing unless the epoch falls.
 void PartitionLog::begin_leader_epoch(std::int32_t epoch) {
     cancel_truncation();
     durability().note_unsynced({.epochs = epoch < epochs().latest()});

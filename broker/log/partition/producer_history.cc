@@ -91,7 +91,8 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
     // The batch may follow one that damage hides until the repair. A snapshot that was taken beside
     // the damage does not say what it lacks, so a gap in the sequence waits too.
     const std::int64_t last = producer->batches.back().last_offset;
-    const bool has_gap = batch.base_sequence > advance_sequence(producer->last_sequence(), 1);
+    const auto ahead = (std::int64_t{batch.base_sequence} - producer->last_sequence()) & INT32_MAX;
+    const bool has_gap = ahead > 1 && ahead < INT32_MAX / 2;  // sequences wrap
     if ((last < x_state.last_unread() || has_gap) && !x_log.life().is_only_replica() &&
         has_damage_from(last)) {
         return true;

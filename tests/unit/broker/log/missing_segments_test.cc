@@ -341,14 +341,17 @@ TEST_CASE("A producer that repeats a batch of a missing segment waits for the re
 
 TEST_CASE("A producer whose last batch is damaged waits for the repair") {
     Replica own;
-    const auto batch = [](int sequence) { return make_batch({}, {5, 0, sequence}); };
+    const auto [is_only_replica, first] =
+        GENERATE(std::pair(true, 0), std::pair(false, 0), std::pair(false, INT32_MAX - 1));
+    const auto batch = [first](int number) {
+        return make_batch({}, {5, 0, advance_sequence(first, number)});
+    };
     REQUIRE((append(own.log(), batch(0), 5).ok() && append(own.log(), batch(1), 5).ok()));
     own.fill(8);
     own.end(true);
     own.remove("/logs/t-0", ".snapshot");
     own.zero_batch(36);
     own.start();
-    const bool is_only_replica = GENERATE(false, true);
     own.assign(false, is_only_replica);
     if (GENERATE(false, true)) {
         own.log().parts().producers().forget_unread();  // as after a start from a later snapshot
