@@ -389,6 +389,27 @@ TEST_CASE("a log without records begins with the batch that the leader's log beg
     REQUIRE(log.log_start_offset() == 5);
 }
 
+TEST_CASE("an emptied follower notes the epoch of its leader, unless that runs Kafka") {
+    World world(17);
+    const bool is_kafka = GENERATE(false, true);
+    if (!is_kafka) {
+        world.leader.on<kafka::ApiVersionsRequest>([](const auto&, const auto&) {
+            kafka::ApiVersionsResponse response;
+            response.api_keys.push_back({kafka::FetchRequest::kApiKey, 0, 17});
+            response.api_keys.push_back({kafka::ApiVersionsRequest::kApiKey, 0, 4});
+            response.supported_features.push_back({.name = "millrace.test"});
+            return response;
+        });
+    }
+    log::PartitionLog& log = world.replicas->find("t", 0)->log();
+    REQUIRE(log.truncate_fully_and_start_at(10));
+    world.disk.run_until_idle();
+    world.answers = {world.answer(10)};
+    world.follow();
+    REQUIRE(world.asked.size() == 2);
+    REQUIRE(log.epochs().latest() == (is_kafka ? -1 : 3));
+}
+
 TEST_CASE("a leader of an older release is asked in a version that it knows") {
     World world(17);
     world.leader.on<kafka::ApiVersionsRequest>([](const kafka::ApiVersionsRequest&, const auto&) {

@@ -581,4 +581,18 @@ TEST_CASE("Deleted records that a crash brings back get their leader epochs agai
     REQUIRE(disk.log().epochs().entries() == std::vector<EpochStart>{{1, 0}, {2, 2}, {3, 4}});
 }
 
+TEST_CASE("Deleted records that a crash brings back need not be readable") {
+    Disk disk;
+    for (std::int32_t offset = 0; offset < 35; ++offset) {
+        REQUIRE(append(disk.log(), make_batch({}), offset < 4 ? 1 : 3).ok());
+    }
+    disk.stop(true);
+    disk.remove("/logs", "cleanshutdown");
+    disk.files.put(kFolder + std::string(kLeaderEpochFile), as_bytes("0\n1\n3 4\n"));
+    disk.files.make_unreadable(file_of(0), 3 * disk.batch_bytes);
+    disk.start();
+    REQUIRE((disk.directory->online() && disk.can_read(34)));
+    REQUIRE(disk.log().epochs().entries().back() == EpochStart{3, 4});
+}
+
 }  // namespace lost_files_test
