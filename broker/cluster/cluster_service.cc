@@ -1,18 +1,53 @@
 #include "broker/cluster/cluster_service.h"
-#include "broker/metadata/zk_paths.h"
 
 #include <span>
+
+#include "broker/metadata/zk_paths.h"
+#include "lib/jobs/in_parallel.h"
 
 namespace millrace::broker::server {
 
 using controller::PartitionOutcome;
+
+namespace {
+
+// The epoch of a broker is the zxid of its registration, and its session sees all earlier znodes.
+jobs::Job<api::ElectionFacts> election_facts(Znodes znodes, std::int32_t controller_id,
+                                             std::int64_t broker_epoch,
+                                             std::vector<kafka::TopicPartition> suspects) {
+    namespace paths = controller::paths;
+    constexpr std::size_t kReadsAtOnce = 64;
+    const Znodes::Node registration = CO_TRY(co_await znodes.get(paths::broker(controller_id)));
+    const auto broker = controller::decode_broker(data_of(registration));
+    if (broker && broker->millrace) {
+        co_return api::ElectionFacts();
+    }
+    api::ElectionFacts facts{.controller = broker ? api::ControllerKind::kafka
+                                                  : api::ControllerKind::unknown};
+    const auto deleted = CO_TRY(co_await znodes.children(std::string(paths::kDeleteTopics)));
+    facts.deleted_topics.insert(deleted.begin(), deleted.end());
+    const auto read_birth = [&](std::size_t i) -> jobs::Job<> {
+        const kafka::TopicPartition& id = suspects[i];
+        const Znodes::Node state =
+            CO_TRY(co_await znodes.get(paths::partition_state(id.topic, id.partition.value())));
+        if (!state || state->stat.czxid > broker_epoch) {
+            facts.new_partitions.insert(id);
+        }
+        co_return {};
+    };
+    CO_TRY(co_await jobs::in_parallel(suspects.size(), kReadsAtOnce, read_birth));
+    co_return facts;
+}
+
+}  // namespace
 
 ClusterService::ClusterService(runtime::Loop& loop, const Znodes& znodes, std::int32_t broker_id,
                                const settings::BrokerConfig& config,
                                controller::MetadataCache& metadata, ControllerDriver& controller,
                                DynamicConfigs& configs, ProducerIdBlocks::Remember remember,
                                runtime::Network& to_coordinators)
-    : x_metadata(metadata),
+    : x_znodes(znodes),
+      x_metadata(metadata),
       x_controller(controller),
       x_configs(configs),
       x_awaited(loop),
@@ -29,6 +64,16 @@ ClusterService::ClusterService(runtime::Loop& loop, const Znodes& znodes, std::i
             x_settings_events.read(entity, before, after);
         }
     });
+}
+
+void ClusterService::read_election_facts(std::int32_t controller_id, std::int64_t broker_epoch,
+                                         std::vector<kafka::TopicPartition> suspects,
+                                         std::function<void(api::ElectionFacts)> then) {
+    x_jobs.start(
+        election_facts(x_znodes, controller_id, broker_epoch, std::move(suspects)),
+        [then = std::move(then)](const Result<api::ElectionFacts>& facts) {
+            then(facts ? *facts : api::ElectionFacts{.controller = api::ControllerKind::unknown});
+        });
 }
 
 void ClusterService::controlled_shutdown(

@@ -42,6 +42,9 @@ class ClusterService : public api::Cluster {
     std::int32_t restored_epoch() const override {
         return x_controller.core().state().floors.waiting_epoch;
     }
+    void read_election_facts(std::int32_t controller_id, std::int64_t broker_epoch,
+                             std::vector<kafka::TopicPartition> suspects,
+                             std::function<void(api::ElectionFacts)> then) override;
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions options,
                        api::TopicOutcomes then) override {
         x_topics.create_topics(std::move(topics), std::move(options), std::move(then));
@@ -100,6 +103,7 @@ class ClusterService : public api::Cluster {
         std::function<void(kafka::AllocateProducerIdsResponse)> then) override;
 
  private:
+    Znodes x_znodes;
     controller::MetadataCache& x_metadata;
     ControllerDriver& x_controller;
     DynamicConfigs& x_configs;
@@ -110,6 +114,7 @@ class ClusterService : public api::Cluster {
     ProducerIdBlocks x_producer_ids;
     QuorumProbe x_quorum;
     std::function<bool()> x_is_closed = [] { return false; };
+    jobs::Jobs x_jobs;
 };
 
 }  // namespace millrace::broker::server

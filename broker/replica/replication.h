@@ -40,6 +40,7 @@ class Replication {
     bool gives_up(const Partition& partition) const {
         return partition.can_hand_over() || x_disks.gives_up(partition);
     }
+    void notify_controller() const { x_options.notify_controller(); }
     // Changes the number of fetchers for each leader and log directory.
     void set_fetchers(std::int32_t count);
     // Nothing is fetched any more: the logs are about to be closed.

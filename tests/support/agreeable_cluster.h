@@ -25,6 +25,10 @@ class AgreeableCluster final : public api::Cluster {
 
     bool is_controller() const override { return true; }
     std::int32_t restored_epoch() const override { return 0; }
+    void read_election_facts(std::int32_t, std::int64_t, std::vector<kafka::TopicPartition>,
+                             std::function<void(api::ElectionFacts)> then) override {
+        then(election_facts);
+    }
     void create_topics(std::vector<controller::TopicSpec> topics, api::CreateOptions,
                        api::TopicOutcomes then) override {
         std::vector<api::TopicOutcome> outcomes;
@@ -111,6 +115,8 @@ class AgreeableCluster final : public api::Cluster {
         std::function<void(kafka::AllocateProducerIdsResponse)> then) override {
         x_loop.post([then = std::move(then)] { then({}); });
     }
+
+    api::ElectionFacts election_facts;
 
  private:
     void answer(std::vector<api::TopicOutcome> outcomes, api::TopicOutcomes then) {

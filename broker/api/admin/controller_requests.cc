@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/api/admin/doubted_replicas.h"
 #include "broker/api/call/authorization.h"
 #include "broker/api/call/handlers.h"
 #include "broker/api/call/links.h"
@@ -89,39 +90,6 @@ ErrorCode code_of(const Error& error) {
                                                 : ErrorCode::kafka_storage_error;
 }
 
-// A member of the ISR that has no log has lost it, as with a replaced disk. True: it gets none before a live broker leads, so that it
-// can tell the controller so, also after another restart (controller/log_comparison.h).
-bool stays_without_log(Services& services, const kafka::TopicPartition& id,
-                       const LeaderAndIsrPartition& state) {
-    if (state.is_new || std::ranges::count(state.isr, services.broker_id) == 0 ||
-        !services.replicas.lacks(id)) {
-        return false;
-    }
-    if (state.leader == services.broker_id || state.replicas.size() < 2) {
-        // This broker may have missed the creation. Nothing is written before the first leader has a log; later nobody knows it here.
-        if (state.leader_epoch > 0) {
-            constexpr events::Kind kEmptyLeader{"leader_without_log", "replica", LogLevel::warning,
-                                                events::Weight::loss};
-            services.events.emit(
-                {kEmptyLeader, events::of_partition(id),
-                 "this broker was made leader and begins with an empty log",
-                 state.replicas.size() < 2
-                     ? "if the partition had records, they are lost"
-                     : "if the partition had records, the replicas that have them log an error",
-                 "no log directory has the partition"});
-        }
-        return false;
-    }
-    if (services.metadata.is_alive(state.leader)) {
-        return false;
-    }
-    log_warning("replica",
-                "{}: this broker is in the ISR and has no log of it; start all replicas "
-                "({}), or give up their records by an unclean election",
-                id.to_string(), fmt::join(state.replicas, ", "));
-    return true;
-}
-
 // Takes a replica out of service, and keeps its records in a -stray directory. Returns false if
 // that has to wait for the end of a move.
 bool set_aside(Services& services, const kafka::TopicPartition& id, std::string reason) {
@@ -165,25 +133,9 @@ void stop_former_topic(Services& services, const replica::Partition& partition) 
     }
 }
 
-// Only the first leadership of a log from before the start is in doubt (replica/epoch_gate.h).
-bool is_admitted(Services& services, const kafka::TopicPartition& id,
-                 const LeaderAndIsrPartition& state) {
-    const replica::Partition* held = services.replicas.find(id);
-    if (held == nullptr || held->leadership().leader_epoch >= 0 || held->log().failed()) {
-        return true;
-    }
-    const bool leads_others = state.leader == services.broker_id && state.replicas.size() > 1;
-    const bool has_crashed =
-        held->log().is_suspect() || !services.replicas.mover().directory_of(id)->was_clean();
-    return services.admits(*held,
-                           {.leader_epoch = state.leader_epoch,
-                            .controller_epoch = services.controller_epoch,
-                            .leads_after_crash = leads_others && has_crashed && !state.is_new});
-}
-
 // Returns nothing if the partition has to wait for the end of a move.
 std::optional<ErrorCode> apply(Services& services, const std::string& topic, const kafka::Uuid& id,
-                               const LeaderAndIsrPartition& state) {
+                               const LeaderAndIsrPartition& state, const ElectionFacts& facts) {
     if (std::ranges::find(state.replicas, services.broker_id) == state.replicas.end()) {
         return ErrorCode::unknown_topic_or_partition;
     }
@@ -194,12 +146,16 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     if (services.replicas.is_uncreated(at)) {
         resign_coordinators(services, at, std::nullopt);
     }
+    if (refuses_as_suspect(services, at, state, facts)) {
+        return ErrorCode::kafka_storage_error;
+    }
     if (stays_without_log(services, at, state)) {
         return ErrorCode::none;
     }
     if (!is_admitted(services, at, state)) {
         return ErrorCode::stale_controller_epoch;
     }
+    const bool is_lost = has_lost_log(services, at, state);
     const auto partition = services.replicas.obtain(at, id, state.is_new);
     if (!partition && partition.error().code == Errc::conflict) {
         // An old tool may have cost the same topic its id (KAFKA-14190). It is served as long as its role stays.
@@ -212,6 +168,9 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
     if (!partition) {
         log_error("replica", "{}-{}: {}", topic, state.partition_index, partition.error().message);
         return code_of(partition.error());
+    }
+    if (is_lost) {  // until it leads or has caught up
+        (*partition)->log().set_suspect(true);
     }
     const replica::Leadership leadership{.leader = state.leader,
                                          .leader_epoch = state.leader_epoch,
@@ -237,8 +196,7 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
 
 // The settings entities of topics of which this broker holds nothing yet.
 std::vector<std::string> new_topics(const Services& services, const LeaderAndIsrRequest& request) {
-    auto names =
-        to_set<std::string>(request.ungrouped_partition_states, &LeaderAndIsrPartition::topic_name);
+    std::set<std::string> names;
     for (const auto& topic : request.topic_states) {
         names.insert(topic.topic_name);
     }
@@ -252,15 +210,9 @@ std::vector<std::string> new_topics(const Services& services, const LeaderAndIsr
 }
 
 // Gives each partition of a request its role, and answers.
-void follow_controller(Services& services, LeaderAndIsrRequest request,
-                       const Call<LeaderAndIsrRequest>& call, std::shared_ptr<const bool> is_gone) {
-    // Versions 0 and 1 name the topic in each partition.
-    for (LeaderAndIsrPartition& state : std::exchange(request.ungrouped_partition_states, {})) {
-        auto& topic = request.topic_states.emplace_back();
-        topic.topic_name = state.topic_name;
-        topic.partition_states.push_back(std::move(state));
-    }
-    const auto kept = std::make_shared<const LeaderAndIsrRequest>(std::move(request));
+void follow_controller(Services& services, const std::shared_ptr<const LeaderAndIsrRequest>& kept,
+                       const Call<LeaderAndIsrRequest>& call, std::shared_ptr<const bool> is_gone,
+                       ElectionFacts facts) {
     ReplicaOrders orders{.is_gone = std::move(is_gone)};
     std::vector<std::pair<const kafka::Uuid*, const LeaderAndIsrPartition*>> states;
     for (const auto& topic : kept->topic_states) {
@@ -271,9 +223,9 @@ void follow_controller(Services& services, LeaderAndIsrRequest request,
         }
     }
     orders.check_epochs = [&services, kept] { return check_epochs(services, *kept); };
-    orders.perform = [&services, states = std::move(states)](const kafka::TopicPartition& id,
-                                                             std::size_t index) {
-        return apply(services, id.topic, *states[index].first, *states[index].second);
+    orders.perform = [&services, facts = std::move(facts), states = std::move(states)](
+                         const kafka::TopicPartition& id, std::size_t index) {
+        return apply(services, id.topic, *states[index].first, *states[index].second, facts);
     };
     orders.respond = [kept, call](ErrorCode fenced, std::span<const ErrorCode> errors) {
         kafka::LeaderAndIsrResponse response;
@@ -336,6 +288,9 @@ std::optional<ErrorCode> stop(Services& services, const Stop& wanted) {
         return ErrorCode::fenced_leader_epoch;
     }
     const kafka::TopicPartition id{wanted.topic, kafka::PartitionId(wanted.partition)};
+    if (wanted.deletes) {
+        services.suspects.forget(id);
+    }
     const bool has_epoch = !wanted.deletes && wanted.leader_epoch >= 0;
     resign_coordinators(services, id,
                         has_epoch ? std::optional(wanted.leader_epoch) : std::nullopt);
@@ -493,15 +448,29 @@ void set_replica_config(Services& services, replica::Partition& partition,
 
 void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
                            Call<LeaderAndIsrRequest> call) {
+    // Versions 0 and 1 name the topic in each partition.
+    for (LeaderAndIsrPartition& state : std::exchange(request.ungrouped_partition_states, {})) {
+        auto& topic = request.topic_states.emplace_back();
+        topic.topic_name = state.topic_name;
+        topic.partition_states.push_back(std::move(state));
+    }
     // A new log takes no record before the settings of its topic are known: clients would take their refusal for final.
     const std::vector<std::string> fresh = new_topics(services, request);
     const auto is_gone = std::make_shared<bool>(false);
     call.when_gone([is_gone] { *is_gone = true; });
-    const auto kept = std::make_shared<LeaderAndIsrRequest>(std::move(request));
-    services.cluster.load_configs(fresh, [&services, kept, call, is_gone] {
+    const auto kept = std::make_shared<const LeaderAndIsrRequest>(std::move(request));
+    const auto follow = [&services, kept, call, is_gone](ElectionFacts facts) {
         // The controller has sent an abandoned request again, and later ones may have followed.
         if (!*is_gone) {
-            follow_controller(services, std::move(*kept), call, is_gone);
+            follow_controller(services, kept, call, is_gone, std::move(facts));
+        }
+    };
+    services.cluster.load_configs(fresh, [&services, kept, follow] {
+        if (auto suspects = electable_suspects(services, *kept); suspects.empty()) {
+            follow({});
+        } else {
+            services.cluster.read_election_facts(kept->controller_id, services.broker_epoch(),
+                                                 std::move(suspects), follow);
         }
     });
 }
@@ -553,6 +522,9 @@ void handle_update_metadata(Services& services, kafka::UpdateMetadataRequest req
         }
         stop_former_topics(services, request);
         set_strays_aside(services, request);
+        if (services.suspects.must_ask_again(services.metadata)) {
+            services.replication.notify_controller();
+        }
         services.on_metadata();
     }
     call.respond(response);

@@ -11,6 +11,7 @@
 
 #include "broker/api/call/loggers.h"
 #include "broker/api/call/request_statistics.h"
+#include "broker/api/call/suspect_gate.h"
 #include "broker/controller/partition_requests.h"
 #include "broker/drivers/features.h"
 #include "broker/drivers/offload.h"
@@ -92,6 +93,10 @@ class Cluster {
     // Leader epochs below this are from before the last restore of the coordinators. It is 0 without
     // such a restore, and only the controller knows it.
     virtual std::int32_t restored_epoch() const = 0;
+    // `suspects` are the partitions for which a request of this controller may elect a suspect here.
+    virtual void read_election_facts(std::int32_t controller_id, std::int64_t broker_epoch,
+                                     std::vector<kafka::TopicPartition> suspects,
+                                     std::function<void(ElectionFacts)> then) = 0;
     virtual void create_topics(std::vector<controller::TopicSpec> topics, CreateOptions options,
                                TopicOutcomes then) = 0;
     virtual void add_partitions(std::vector<controller::MorePartitions> topics,
@@ -183,6 +188,7 @@ struct Services {
     // Whether a log from before the start may take its first leadership.
     std::function<bool(const replica::Partition&, replica::EpochGate::Offer)> admits =
         [](const replica::Partition&, replica::EpochGate::Offer) { return true; };
+    SuspectGate suspects;
     // Whether the broker could go on with these settings; an error refuses the change that leads to them.
     std::function<Status(const Config&)> check_settings = [](const Config&) { return Status(); };
     // When the log has said last why an internal topic cannot be made.

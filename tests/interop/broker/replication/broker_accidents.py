@@ -1,7 +1,7 @@
 """An accident of one replica does not spread: broker_accidents.py BINARIES [SCENE...]
 
 Log directories go back to a copy, a leader lacks committed records with and without an unclean election, and a disk hangs.
-The scene java_leader needs Apache Kafka, and runs only if it is named."""
+The scenes java_leader and java_controller need Apache Kafka, and run only if they are named."""
 import json
 import os
 import re
@@ -184,6 +184,33 @@ def java_leader(cluster, checks):
     checks.equal("the steps of the manual serve them again", values(cluster, "kept"), ["old", "new1", "new2"])
 
 
+def java_controller(cluster, checks):
+    """Kafka's controller elects the last member of the ISR, which has lost one log and the end of another. Kafka has the records."""
+    _, ours, java = cluster.brokers
+    topics = ("wiped", "short")
+    for topic in topics:
+        create(cluster, topic, 1, 2)
+        write(cluster, topic, "new1", "new2")
+    java.stop()
+    ours.stop()
+    shutil.rmtree(ours.data / "wiped-0")
+    for path in ours.data.glob(f"short-0/{2:020}.*"):
+        path.unlink()
+    cluster.brokers[0].stop()
+    java.start()
+    ours.start()
+    eventually(lambda: re.search("refuses to lead.*--election-type unclean", ours.log_text(1 << 30)), SECONDS, what="the broker refuses")
+    for topic in topics:
+        settle(cluster, topic, None, {1})
+    cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--all-topic-partitions").check_returncode()
+    for topic in topics:
+        settle(cluster, topic, 2, {1, 2})
+    java.stop()
+    for topic in topics:
+        settle(cluster, topic, 1, {1})
+        checks.equal(f"{topic}: the replica has all records again", values(cluster, topic), ["old", "new1", "new2"])
+
+
 def unnoticed_loss(cluster, checks):
     """The directory has the latest millrace-history, like a snapshot of the device from just before a crash."""
     _, intact, restored = cluster.brokers
@@ -356,8 +383,8 @@ def hanging_disk(cluster, checks):
 def main(binaries, *names):
     checks = Checks("broker_accidents")
     scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, emptied_replica, compacted_tail, hanging_disk)
-    for scene in [scene for scene in (*scenes, java_leader) if scene.__name__ in names] or scenes:
-        java, jars = ([2], kafka_jars()) if scene is java_leader else ([], "")
+    for scene in [scene for scene in (*scenes, java_leader, java_controller) if scene.__name__ in names] or scenes:
+        java, jars = ([2], kafka_jars()) if scene not in scenes else ([], "")
         if jars is None:
             return SKIPPED
         with tempfile.TemporaryDirectory(prefix="accidents-") as folder, Cluster(binaries, folder, SETTINGS, java, jars) as cluster:
