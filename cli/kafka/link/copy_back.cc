@@ -31,6 +31,8 @@ constexpr std::size_t kPartitionsAtOnce = 256;
 constexpr std::size_t kStepsAtOnce = 64;            // of one partition
 constexpr std::size_t kFetchedBytesMax = 24 << 20;  // by all partitions; more would leave the cache
 constexpr std::size_t kLargeBatchBytes = 112 << 10;  // larger ones outgrow the processor's cache
+// To one broker: enough to carry kFetchedBytesMax in large batches within one round trip.
+constexpr std::size_t kRequestsInFlight = 256;
 
 const TopicMetadata* topic_in(const kafka::MetadataResponse& metadata, const std::string& name) {
     return find_by(metadata.topics, name, &TopicMetadata::name);
@@ -95,8 +97,7 @@ Result<std::unique_ptr<kafka::ClusterClient>> connect_source(EventRunner& runner
     }
     auto endpoints = TRY(with_context("the source", parse_bootstrap(addresses)));
     kafka::ClusterClientOptions options = TRY(cluster_options(properties));
-    // A request is copied when it is sent, and those that only wait there leave the cache.
-    options.connection.in_flight_max = 2 * kStepsAtOnce;
+    options.connection.in_flight_max = kRequestsInFlight;
     options.connection.queued_max = kPartitionsAtOnce * kStepsAtOnce;
     runner.when_slow(
         fmt::format("No answer from the source at {} yet.", unicode::visible(addresses)));
@@ -202,31 +203,48 @@ class RecordCopier {
         co_return plan_gap(position, start);
     }
 
-    // A log takes any sequence number from a producer that it does not know. So batches travel
-    // together only after one of their producer has just been acknowledged.
+    // The next records are fetched while those before them are written.
     Job<> copy_rest(const ReturningPartition& partition, std::int64_t end, Pace& pace) {
         CopyPosition position = CO_TRY(co_await locate(partition));
-        for (Instant known_until{}; position.offset < end;) {
-            const auto steps = CO_TRY(co_await next_steps(partition, position, end, pace));
-            if (steps.empty()) {
+        std::vector<CopyStep> fetched;
+        const auto fetch = [&]() -> Job<> {
+            if (position.offset >= end) {
+                co_return {};
+            }
+            fetched = CO_TRY(co_await next_steps(partition, position, end, pace));
+            if (fetched.empty()) {
                 co_return fail(
                     Errc::timed_out,
                     fmt::format("this cluster returns nothing at offset {}", position.offset));
             }
-            for (auto next = steps.begin(); next != steps.end();) {
-                if (!next->continues || x_runner.loop().now() >= known_until) {
-                    CO_TRY(co_await write(partition, *next++));
-                    pace.failures = 0;
-                }
-                const std::span run(
-                    next, std::ranges::find(next, steps.end(), false, &CopyStep::continues));
-                CO_TRY(co_await jobs::in_parallel(run.size(), kStepsAtOnce, [&](std::size_t i) {
-                    return write(partition, run[i]);
-                }));
-                next += std::ssize(run);
-                known_until = x_runner.loop().now() + kProducerKnownTime;
-            }
+            co_return {};
+        };
+        CO_TRY(co_await fetch());
+        for (Instant known_until{}; !fetched.empty();) {
+            const std::vector<CopyStep> steps = std::exchange(fetched, {});
+            CO_TRY(co_await jobs::in_parallel(2, 2, [&](std::size_t i) {
+                return i == 0 ? write_all(partition, steps, pace, known_until) : fetch();
+            }));
             pace.fetched_bytes = std::min(pace.fetched_bytes * 9 / 8, Pace().fetched_bytes);
+        }
+        co_return {};
+    }
+
+    // A log takes any sequence number from a producer that it does not know. So batches travel
+    // together only after one of their producer has just been acknowledged.
+    Job<> write_all(const ReturningPartition& partition, std::span<const CopyStep> steps,
+                    Pace& pace, Instant& known_until) {
+        for (auto next = steps.begin(); next != steps.end();) {
+            if (!next->continues || x_runner.loop().now() >= known_until) {
+                CO_TRY(co_await write(partition, *next++));
+                pace.failures = 0;
+            }
+            const std::span run(next,
+                                std::ranges::find(next, steps.end(), false, &CopyStep::continues));
+            CO_TRY(co_await jobs::in_parallel(
+                run.size(), kStepsAtOnce, [&](std::size_t i) { return write(partition, run[i]); }));
+            next += std::ssize(run);
+            known_until = x_runner.loop().now() + kProducerKnownTime;
         }
         co_return {};
     }
