@@ -341,11 +341,9 @@ TEST_CASE("A producer that repeats a batch of a missing segment waits for the re
 
 TEST_CASE("A producer whose last batch is damaged waits for the repair") {
     Replica own;
-    const auto [is_only_replica, first] =
-        GENERATE(std::pair(true, 0), std::pair(false, 0), std::pair(false, INT32_MAX - 1));
-    const auto batch = [first](int number) {
-        return make_batch({}, {5, 0, advance_sequence(first, number)});
-    };
+    const bool is_only_replica = GENERATE(false, true);
+    const int first = GENERATE(false, true) && !is_only_replica ? INT32_MAX - 1 : 0;
+    const auto batch = [&](int n) { return make_batch({}, {5, 0, advance_sequence(first, n)}); };
     REQUIRE((append(own.log(), batch(0), 5).ok() && append(own.log(), batch(1), 5).ok()));
     own.fill(8);
     own.end(true);

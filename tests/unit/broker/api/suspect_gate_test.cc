@@ -1,0 +1,115 @@
+// A replica that may have lost records, under a controller that compares no logs.
+#include <catch2/catch.hpp>
+
+#include "tests/support/lone_broker.h"
+
+namespace suspect_gate_test {
+
+using namespace millrace;
+using namespace millrace::broker;
+using broker::testing::kLoneBrokerId;
+using broker::testing::LoneBroker;
+
+namespace {
+
+// The broker has lost its log of t-0, or has a suspect one, and is the last member of the ISR.
+struct Suspect {
+    explicit Suspect(bool has_log, std::vector<Property> settings = {})
+        : broker(std::move(settings)) {
+        request.topic_states[0].topic_name = "t";
+        request.topic_states[0].topic_id.bytes[0] = std::byte{1};
+        state.replicas = {kLoneBrokerId, 2};
+        state.isr = {kLoneBrokerId};
+        if (has_log) {
+            (*broker.replicas->obtain({"t", kafka::PartitionId(0)},
+                                      request.topic_states[0].topic_id, true))
+                ->log()
+                .set_suspect(true);
+        }
+        broker.cluster.election_facts.controller = api::ControllerKind::kafka;
+    }
+
+    bool refuses(std::int32_t leader, std::int32_t epoch) {
+        state.leader = leader;
+        state.leader_epoch = state.partition_epoch = epoch;
+        const auto error = broker.ask(request, 7)->topics.at(0).partition_errors.at(0).error_code;
+        const replica::Partition* held = broker.replicas->find("t", 0);
+        REQUIRE((held != nullptr && held->leads()) == (error == 0 && leader == kLoneBrokerId));
+        return error == kafka::to_wire(kafka::ErrorCode::kafka_storage_error);
+    }
+
+    LoneBroker broker;
+    kafka::LeaderAndIsrRequest request{.controller_epoch = 1};
+    kafka::LeaderAndIsrPartition& state =
+        request.topic_states.emplace_back().partition_states.emplace_back();
+};
+
+}  // namespace
+
+TEST_CASE("a suspect replica refuses Kafka's controller until it has left the ISR") {
+    Suspect suspect(GENERATE(false, true));
+    suspect.state.leader_recovery_state = GENERATE(as<std::int8_t>(), 0, 1);  // of an old election
+    REQUIRE(suspect.refuses(-1, 4));
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5));
+    REQUIRE(suspect.refuses(-1, 6));
+    suspect.state.isr = {2};
+    REQUIRE_FALSE(suspect.refuses(2, 7));
+    suspect.state.isr = {kLoneBrokerId};
+    suspect.state.leader_recovery_state = 1;
+    REQUIRE_FALSE(suspect.refuses(kLoneBrokerId, 8));
+}
+
+TEST_CASE("a suspect replica that has refused leads after our controller has compared the logs") {
+    Suspect suspect(GENERATE(false, true));
+    suspect.broker.cluster.election_facts.controller =
+        GENERATE(api::ControllerKind::kafka, api::ControllerKind::unknown);
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5));
+    suspect.broker.cluster.election_facts.controller = api::ControllerKind::millrace;
+    REQUIRE(suspect.refuses(kLoneBrokerId, GENERATE(5, 6)));
+
+    kafka::UpdateMetadataRequest metadata{.controller_epoch = 1};
+    metadata.topic_states.emplace_back().topic_name = "t";
+    auto& shown = metadata.topic_states[0].partition_states.emplace_back();
+    for (const auto& [epoch, must_ask] : {std::pair(5, false), {7, true}, {7, false}}) {
+        shown.leader_epoch = epoch;
+        suspect.broker.metadata.apply(metadata);
+        REQUIRE(suspect.broker.services->suspects.must_ask_again(suspect.broker.metadata) ==
+                must_ask);
+    }
+    REQUIRE_FALSE(suspect.refuses(-1, 7));
+    REQUIRE_FALSE(suspect.refuses(kLoneBrokerId, 8));
+}
+
+TEST_CASE("a suspect replica leads under Kafka's controller if a refusal would save nothing") {
+    const bool has_log = GENERATE(false, true);
+    Suspect allowed(has_log, {{"unclean.leader.election.enable", "true", 0}});
+    REQUIRE_FALSE(allowed.refuses(kLoneBrokerId, 5));
+    Suspect only(has_log);
+    only.state.replicas = {kLoneBrokerId};
+    REQUIRE_FALSE(only.refuses(kLoneBrokerId, 5));
+    Suspect deleted(has_log);
+    deleted.broker.cluster.election_facts.deleted_topics = {"t"};
+    REQUIRE_FALSE(deleted.refuses(-1, 5));
+    Suspect created(has_log);
+    created.broker.cluster.election_facts.new_partitions = {{"t", kafka::PartitionId(0)}};
+    REQUIRE_FALSE(created.refuses(kLoneBrokerId, 0));
+}
+
+TEST_CASE("a broker that has stayed in the ISR without its log leads only after it has caught up") {
+    Suspect suspect(false);
+    suspect.state.isr = suspect.state.replicas;
+    const std::int32_t epoch = GENERATE(0, 4);
+    if (GENERATE(false, true)) {
+        REQUIRE(suspect.refuses(kLoneBrokerId, epoch));
+        return;
+    }
+    kafka::UpdateMetadataRequest metadata{.controller_epoch = 1};
+    metadata.live_brokers.emplace_back().id = 2;
+    suspect.broker.metadata.apply(metadata);
+    REQUIRE_FALSE(suspect.refuses(2, epoch));
+    const bool has_caught_up = GENERATE(false, true);
+    REQUIRE(suspect.broker.replicas->find("t", 0)->append_fetched({}, has_caught_up ? 0 : 1).ok());
+    REQUIRE(suspect.refuses(kLoneBrokerId, epoch + 1) != has_caught_up);
+}
+
+}  // namespace suspect_gate_test
