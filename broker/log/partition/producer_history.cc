@@ -8,6 +8,14 @@
 #include "broker/log/partition/replay.h"
 
 namespace millrace::broker::log {
+namespace {
+
+// Sequence numbers wrap.
+bool is_after(std::int64_t sequence, std::int64_t other) {
+    return ((sequence - other - 1) & INT32_MAX) < INT32_MAX / 2;
+}
+
+}  // namespace
 
 std::int64_t ProducerHistory::last_stable_offset() const {
     const SegmentSet& segments = x_log.segments();
@@ -91,8 +99,8 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
     // The batch may follow one that damage hides until the repair. A snapshot that was taken beside
     // the damage does not say what it lacks, so a gap in the sequence waits too.
     const std::int64_t last = producer->batches.back().last_offset;
-    const auto ahead = (std::int64_t{batch.base_sequence} - producer->last_sequence()) & INT32_MAX;
-    const bool has_gap = ahead > 1 && ahead < INT32_MAX / 2;  // sequences wrap
+    const bool has_gap =
+        is_after(batch.base_sequence, advance_sequence(producer->last_sequence(), 1));
     if ((last < x_state.last_unread() || has_gap) && !x_log.life().is_only_replica() &&
         has_damage_from(last)) {
         return true;
@@ -104,7 +112,7 @@ bool ProducerHistory::is_reloading(const BatchHeader& batch) {
     // Damage can hide batches between those that are known.
     const auto& known = producer->batches;
     if (known.front().last_offset >= end ||
-        batch.last_sequence() >= known.back().first_sequence()) {
+        !is_after(known.back().first_sequence(), batch.last_sequence())) {
         return false;
     }
     if (std::exchange(x_is_reloading, true)) {
