@@ -19,11 +19,10 @@ jobs::Job<api::ElectionFacts> election_facts(Znodes znodes, std::int32_t control
     constexpr std::size_t kReadsAtOnce = 64;
     const Znodes::Node registration = CO_TRY(co_await znodes.get(paths::broker(controller_id)));
     const auto broker = controller::decode_broker(data_of(registration));
-    if (broker && broker->millrace) {
-        co_return api::ElectionFacts();
+    api::ElectionFacts facts;
+    if (!broker || !broker->millrace) {
+        facts.controller = broker ? api::ControllerKind::kafka : api::ControllerKind::unknown;
     }
-    api::ElectionFacts facts{.controller = broker ? api::ControllerKind::kafka
-                                                  : api::ControllerKind::unknown};
     const auto deleted = CO_TRY(co_await znodes.children(std::string(paths::kDeleteTopics)));
     facts.deleted_topics.insert(deleted.begin(), deleted.end());
     const auto read_birth = [&](std::size_t i) -> jobs::Job<> {

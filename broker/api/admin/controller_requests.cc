@@ -169,8 +169,9 @@ std::optional<ErrorCode> apply(Services& services, const std::string& topic, con
         log_error("replica", "{}-{}: {}", topic, state.partition_index, partition.error().message);
         return code_of(partition.error());
     }
-    if (is_lost) {  // until it leads or has caught up
+    if (is_lost && state.leader != services.broker_id) {  // until it has caught up
         (*partition)->log().set_suspect(true);
+        services.replicas.mover().directory_of(at)->save_checkpoints([] {});
     }
     const replica::Leadership leadership{.leader = state.leader,
                                          .leader_epoch = state.leader_epoch,

@@ -15,15 +15,19 @@ using kafka::LeaderAndIsrPartition;
 
 constexpr events::Kind kRefused{"leadership_refused", "replica", LogLevel::warning};
 
+// A log of another topic with the same name is about to be set aside.
 bool is_electable_suspect(Services& services, const kafka::TopicPartition& id,
-                          const LeaderAndIsrPartition& state) {
+                          const LeaderAndIsrPartition& state, const kafka::Uuid& topic_id = {}) {
     if (state.replicas.size() < 2 || (state.leader >= 0 && state.leader != services.broker_id) ||
         std::ranges::count(state.isr, services.broker_id) == 0) {
         return false;
     }
     const replica::Partition* held = services.replicas.find(id);
-    const bool is_suspect = held == nullptr ? has_lost_log(services, id, state)
-                                            : held->log().is_suspect() && !held->leads();
+    const bool is_suspect =
+        held == nullptr
+            ? has_lost_log(services, id, state)
+            : (held->log().is_suspect() && !held->leads()) ||
+                  (!topic_id.is_zero() && held->log().topic_id().value_or(topic_id) != topic_id);
     return is_suspect && !settings::with_own(
                               services.config.values().topics,
                               services.cluster.config_of(controller::paths::topic_entity(id.topic)))
@@ -38,7 +42,7 @@ std::vector<kafka::TopicPartition> electable_suspects(Services& services,
     for (const auto& topic : request.topic_states) {
         for (const LeaderAndIsrPartition& state : topic.partition_states) {
             kafka::TopicPartition id{topic.topic_name, kafka::PartitionId(state.partition_index)};
-            if (is_electable_suspect(services, id, state)) {
+            if (is_electable_suspect(services, id, state, topic.topic_id)) {
                 found.push_back(std::move(id));
             }
         }
@@ -53,18 +57,20 @@ bool refuses_as_suspect(Services& services, const kafka::TopicPartition& id,
         return false;
     }
     const bool is_known = services.suspects.has_refused(id);
-    const bool refuses = services.suspects.refuses(id,
-                                                   {.leader_epoch = state.leader_epoch,
-                                                    .leads = state.leader == services.broker_id,
-                                                    .is_unclean = state.leader_recovery_state == 1},
-                                                   facts);
+    const bool refuses = services.suspects.refuses(
+        id,
+        {.leader_epoch = state.leader_epoch,
+         .leads = state.leader == services.broker_id,
+         .is_unclean = state.leader_recovery_state == 1,
+         .is_repeated = state.controller_epoch < services.controller_epoch},
+        facts);
     if (refuses && !is_known) {
         services.events.emit(
             {kRefused, events::of_partition(id),
              "this broker refuses to lead: its log may have lost records, and no Millrace "
-             "controller has compared it with the others. If the partition stays offline, run only "
-             "its most complete other replica, and elect it with kafka-leader-election.sh "
-             "--election-type unclean"});
+             "controller has compared it with the others. If the partition stays offline, make a "
+             "Millrace broker the controller, or run only another replica with all records and "
+             "elect it with kafka-leader-election.sh --election-type unclean"});
     }
     return refuses;
 }

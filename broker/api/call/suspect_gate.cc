@@ -2,14 +2,14 @@
 
 namespace millrace::broker::api {
 
-// A new controller repeats the elections of its predecessor. Ours compares the logs only while the
-// partition has no leader, so a refusal holds until this broker has seen that state.
+// Our controller compares the logs only while the partition has no leader. So a refusal holds until
+// this broker has seen that state, and the elections of an earlier controller prove nothing.
 bool SuspectGate::refuses(const kafka::TopicPartition& id, const Offer& offer,
                           const ElectionFacts& facts) {
+    const bool is_ours = facts.controller == ControllerKind::millrace;
     const bool is_uncompared =
-        offer.leads
-            ? has_refused(id) || (facts.controller != ControllerKind::millrace && !offer.is_unclean)
-            : facts.controller == ControllerKind::kafka;
+        offer.leads ? has_refused(id) || ((!is_ours || offer.is_repeated) && !offer.is_unclean)
+                    : facts.controller == ControllerKind::kafka || (!is_ours && has_refused(id));
     if (!is_uncompared || facts.deleted_topics.contains(id.topic) ||
         facts.new_partitions.contains(id)) {
         forget(id);

@@ -27,8 +27,9 @@ class SuspectGate {
     // The state of a partition whose ISR has this broker, although its log is suspect or missing.
     struct Offer {
         std::int32_t leader_epoch = -1;
-        bool leads = false;       // otherwise the partition has no leader
-        bool is_unclean = false;  // Kafka keeps this mark through later elections
+        bool leads = false;        // otherwise the partition has no leader
+        bool is_unclean = false;   // Kafka keeps this mark through later elections
+        bool is_repeated = false;  // an earlier controller has written this state
     };
 
     bool refuses(const kafka::TopicPartition& id, const Offer& offer, const ElectionFacts& facts);

@@ -31,6 +31,7 @@ struct Suspect {
 
     bool refuses(std::int32_t leader, std::int32_t epoch) {
         state.leader = leader;
+        state.controller_epoch = 1;
         state.leader_epoch = state.partition_epoch = epoch;
         const auto error = broker.ask(request, 7)->topics.at(0).partition_errors.at(0).error_code;
         const replica::Partition* held = broker.replicas->find("t", 0);
@@ -107,9 +108,27 @@ TEST_CASE("a broker that has stayed in the ISR without its log leads only after 
     metadata.live_brokers.emplace_back().id = 2;
     suspect.broker.metadata.apply(metadata);
     REQUIRE_FALSE(suspect.refuses(2, epoch));
+    suspect.broker.loop.advance(1ms);
+    suspect.broker.disk.run_until_idle();
+    REQUIRE(as_text(suspect.broker.files.contents("/logs/millrace-suspect-checkpoint"))
+                .contains("t 0"));
     const bool has_caught_up = GENERATE(false, true);
     REQUIRE(suspect.broker.replicas->find("t", 0)->append_fetched({}, has_caught_up ? 0 : 1).ok());
     REQUIRE(suspect.refuses(kLoneBrokerId, epoch + 1) != has_caught_up);
+}
+
+TEST_CASE("our controller's repetition of an earlier election is no comparison") {
+    Suspect suspect(GENERATE(false, true));
+    suspect.broker.cluster.election_facts.controller = api::ControllerKind::millrace;
+    suspect.request.controller_epoch = GENERATE(1, 2);
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5) == (suspect.request.controller_epoch == 2));
+}
+
+TEST_CASE("a log of an earlier topic with the same name does not hide the loss of the log") {
+    Suspect suspect(true);
+    suspect.broker.replicas->find("t", 0)->log().set_suspect(false);
+    suspect.request.topic_states[0].topic_id.bytes[0] = std::byte{2};
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5));
 }
 
 }  // namespace suspect_gate_test
