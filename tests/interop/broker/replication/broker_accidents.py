@@ -185,28 +185,31 @@ def java_leader(cluster, checks):
 
 
 def java_controller(cluster, checks):
-    """Kafka's controller elects the last member of the ISR, which has lost one log and the end of another. Kafka has the records."""
-    _, ours, java = cluster.brokers
-    topics = ("wiped", "short")
-    for topic in topics:
-        create(cluster, topic, 1, 2)
+    """Kafka's controller elects the last member of the ISR, which has lost records. Both remedies in its message keep them."""
+    intact, harmed, java = cluster.brokers
+    followers = {"wiped": 2, "short": 2, "compared": 0}
+    for topic, follower in followers.items():
+        create(cluster, topic, 1, follower)
         write(cluster, topic, "new1", "new2")
-    java.stop()
-    ours.stop()
-    shutil.rmtree(ours.data / "wiped-0")
-    for path in ours.data.glob(f"short-0/{2:020}.*"):
+    for broker in (java, intact, harmed):
+        broker.stop()
+    for topic in ("wiped", "compared"):
+        shutil.rmtree(harmed.data / f"{topic}-0")
+    for path in harmed.data.glob(f"short-0/{2:020}.*"):
         path.unlink()
-    cluster.brokers[0].stop()
     java.start()
-    ours.start()
-    eventually(lambda: re.search("refuses to lead.*--election-type unclean", ours.log_text(1 << 30)), SECONDS, what="the broker refuses")
-    for topic in topics:
+    harmed.start()
+    intact.start()
+    eventually(lambda: re.search("refuses to lead.*--election-type unclean", harmed.log_text(1 << 30)), SECONDS, what="the broker refuses")
+    for topic in followers:
         settle(cluster, topic, None, {1})
-    cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--all-topic-partitions").check_returncode()
-    for topic in topics:
+    for topic in ("wiped", "short"):
+        cluster.tool("kafka-leader-election.sh", "--election-type", "unclean", "--topic", topic, "--partition", "0").check_returncode()
         settle(cluster, topic, 2, {1, 2})
     java.stop()
-    for topic in topics:
+    settle(cluster, "compared", 0, {0, 1})
+    intact.stop()
+    for topic in followers:
         settle(cluster, topic, 1, {1})
         checks.equal(f"{topic}: the replica has all records again", values(cluster, topic), ["old", "new1", "new2"])
 
