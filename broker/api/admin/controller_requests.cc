@@ -468,7 +468,7 @@ void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
     };
     services.cluster.load_configs(fresh, [&services, kept, follow] {
         if (auto suspects = electable_suspects(services, *kept); suspects.empty()) {
-            follow({});
+            follow({.controller = ControllerKind::unknown});
         } else {
             services.cluster.read_election_facts(kept->controller_id, services.broker_epoch(),
                                                  std::move(suspects), follow);

@@ -15,7 +15,7 @@ using kafka::LeaderAndIsrPartition;
 
 constexpr events::Kind kRefused{"leadership_refused", "replica", LogLevel::warning};
 
-// A log of another topic with the same name is about to be set aside.
+// A log with another id than topic_id counts as missing, because it is about to be set aside.
 bool is_electable_suspect(Services& services, const kafka::TopicPartition& id,
                           const LeaderAndIsrPartition& state, const kafka::Uuid& topic_id = {}) {
     if (state.replicas.size() < 2 || (state.leader >= 0 && state.leader != services.broker_id) ||
@@ -57,13 +57,13 @@ bool refuses_as_suspect(Services& services, const kafka::TopicPartition& id,
         return false;
     }
     const bool is_known = services.suspects.has_refused(id);
-    const bool refuses = services.suspects.refuses(
-        id,
-        {.leader_epoch = state.leader_epoch,
-         .leads = state.leader == services.broker_id,
-         .is_unclean = state.leader_recovery_state == 1,
-         .is_repeated = state.controller_epoch < services.controller_epoch},
-        facts);
+    const bool refuses = services.suspects.refuses(id,
+                                                   {.leader_epoch = state.leader_epoch,
+                                                    .leads = state.leader == services.broker_id,
+                                                    .is_unclean = state.leader_recovery_state == 1,
+                                                    .writer_epoch = state.controller_epoch,
+                                                    .sender_epoch = services.controller_epoch},
+                                                   facts);
     if (refuses && !is_known) {
         services.events.emit(
             {kRefused, events::of_partition(id),

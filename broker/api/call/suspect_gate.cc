@@ -2,14 +2,19 @@
 
 namespace millrace::broker::api {
 
-// Our controller compares the logs only while the partition has no leader. So a refusal holds until
-// this broker has seen that state, and the elections of an earlier controller prove nothing.
+// Our controller compares the logs only while the partition has no leader, so a refusal holds until
+// it has sent that state. It repeats the elections of earlier controllers, which may be Kafka's.
 bool SuspectGate::refuses(const kafka::TopicPartition& id, const Offer& offer,
                           const ElectionFacts& facts) {
-    const bool is_ours = facts.controller == ControllerKind::millrace;
+    if (facts.controller == ControllerKind::millrace) {
+        x_comparing_epochs.insert(offer.sender_epoch);
+    } else if (facts.controller == ControllerKind::unknown && !offer.leads) {
+        return false;  // no later epoch would bring the replica online again
+    }
     const bool is_uncompared =
-        offer.leads ? has_refused(id) || ((!is_ours || offer.is_repeated) && !offer.is_unclean)
-                    : facts.controller == ControllerKind::kafka || (!is_ours && has_refused(id));
+        offer.leads ? has_refused(id) ||
+                          !(offer.is_unclean || x_comparing_epochs.contains(offer.writer_epoch))
+                    : facts.controller == ControllerKind::kafka;
     if (!is_uncompared || facts.deleted_topics.contains(id.topic) ||
         facts.new_partitions.contains(id)) {
         forget(id);

@@ -27,9 +27,10 @@ class SuspectGate {
     // The state of a partition whose ISR has this broker, although its log is suspect or missing.
     struct Offer {
         std::int32_t leader_epoch = -1;
-        bool leads = false;        // otherwise the partition has no leader
-        bool is_unclean = false;   // Kafka keeps this mark through later elections
-        bool is_repeated = false;  // an earlier controller has written this state
+        bool leads = false;              // otherwise the partition has no leader
+        bool is_unclean = false;         // Kafka keeps this mark through later elections
+        std::int32_t writer_epoch = -1;  // of the controller that has written the state
+        std::int32_t sender_epoch = -1;  // of the controller that sends it
     };
 
     bool refuses(const kafka::TopicPartition& id, const Offer& offer, const ElectionFacts& facts);
@@ -41,6 +42,7 @@ class SuspectGate {
 
  private:
     std::map<kafka::TopicPartition, std::int32_t> x_refused;  // with the last known leader epoch
+    std::set<std::int32_t> x_comparing_epochs;  // of the controllers that are known to be ours
 };
 
 }  // namespace millrace::broker::api

@@ -117,11 +117,24 @@ TEST_CASE("a broker that has stayed in the ISR without its log leads only after 
     REQUIRE(suspect.refuses(kLoneBrokerId, epoch + 1) != has_caught_up);
 }
 
-TEST_CASE("our controller's repetition of an earlier election is no comparison") {
+TEST_CASE("our controller's repetition of an election counts only if its writer was ours too") {
     Suspect suspect(GENERATE(false, true));
     suspect.broker.cluster.election_facts.controller = api::ControllerKind::millrace;
-    suspect.request.controller_epoch = GENERATE(1, 2);
-    REQUIRE(suspect.refuses(kLoneBrokerId, 5) == (suspect.request.controller_epoch == 2));
+    const bool was_ours = GENERATE(false, true);
+    if (was_ours) {
+        REQUIRE_FALSE(suspect.refuses(-1, 4));
+    }
+    suspect.request.controller_epoch = 2;
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5) != was_ours);
+}
+
+TEST_CASE("a suspect that cannot identify the controller refuses to lead, but stays online") {
+    Suspect suspect(GENERATE(false, true));
+    suspect.broker.cluster.election_facts.controller = api::ControllerKind::unknown;
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5));
+    REQUIRE_FALSE(suspect.refuses(-1, 6));
+    suspect.state.leader_recovery_state = 1;
+    REQUIRE(suspect.refuses(kLoneBrokerId, 7));
 }
 
 TEST_CASE("a log of an earlier topic with the same name does not hide the loss of the log") {
