@@ -48,6 +48,11 @@ void RemovalChecks::starts_at(const std::string& broker, std::int32_t partition,
     const auto is_dropped = [&](const StoredSegment& segment) {
         return segment.base_offset < log.ends().first_segment;
     };
+    // If an accident has removed the files, only the open log knows how many bytes are left.
+    if (std::ranges::none_of(segments, is_dropped) && start == log.ends().first_segment &&
+        x_retention.bytes >= 0 && std::cmp_greater_equal(log.size_bytes(), x_retention.bytes)) {
+        x_workload.allow_deletion(partition, start);
+    }
     std::uint64_t unwritten =
         log.durability().written_end() < log.log_end_offset() ? log.size_bytes() : 0;
     for (const StoredSegment& segment : segments) {
