@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/tier/tier_admin.h"
+
 namespace millrace::sim::link {
 
 namespace {
@@ -227,9 +229,13 @@ Status remove_unseen_tombstone(LinkedSites& sites) {
     sites.separate();
     TRY(admin.write(place, {"doomed", std::nullopt}));
     const auto is_doomed = [](const auto& record) { return record.second.key == "doomed"; };
+    // A broker that has started with a wrong clock takes the correction for a jump.
+    tier::TierAdmin person(sites.world(), sites.source().site);
     TRY(sites.eventually(
         "the tombstone is removed",
         [&]() -> Status {
+            TRY(person.confirm_clock(
+                sites.world().wall_millis(sites.source().site.servers().front())));
             TRY(write_entries(sites, place, 12));
             const LogImage log = TRY(admin.read(place));
             return std::ranges::none_of(log.committed, is_doomed) ? Status{}

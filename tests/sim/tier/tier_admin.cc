@@ -140,6 +140,14 @@ Status TierAdmin::delete_head(const PartitionHistory& history) {
     return {};
 }
 
+Status TierAdmin::confirm_clock(std::int64_t now_millis) {
+    TRY(ask_coordinator<zk::Stat>([&](zk::Client& client, const auto& then) {
+        client.set_data("/kafka/cluster/millrace_clock", to_bytes(std::to_string(now_millis)),
+                        zk::kAnyVersion, then);
+    }));
+    return {};
+}
+
 Result<std::set<std::string>> TierAdmin::znodes() {
     const zk::NodeChildren children = TRY(ask_coordinator<zk::NodeChildren>(
         [](zk::Client& client, const auto& then) { client.get_children(kHeads, {}, then); }));

@@ -34,6 +34,8 @@ class TierAdmin {
     Status delete_head(const PartitionHistory& history);
     // The children of the znode of tiered storage.
     Result<std::set<std::string>> znodes();
+    // Ends the hold of expiry after a jump of the clocks, as the manual says.
+    Status confirm_clock(std::int64_t now_millis);
 
  private:
     // Makes one request in a session of its own. A missing znode gives an empty value.
