@@ -34,6 +34,21 @@ bool is_electable_suspect(Services& services, const kafka::TopicPartition& id,
                               .unclean_leader_election;
 }
 
+// Kafka keeps the mark of an unclean election through restarts and later elections. It counts only
+// if this broker has seen itself outside the ISR before.
+SuspectGate::Offer offer_of(Services& services, const kafka::TopicPartition& id,
+                            const LeaderAndIsrPartition& state) {
+    const replica::Partition* held = services.replicas.find(id);
+    const bool was_outside = held != nullptr && held->leadership().leader_epoch >= 0 &&
+                             std::ranges::count(held->leadership().isr, services.broker_id) == 0;
+    return {.leader_epoch = state.leader_epoch,
+            .leads = state.leader == services.broker_id,
+            .is_unclean = state.leader_recovery_state == 1 && was_outside,
+            .has_followed = held != nullptr && held->follows() && !was_outside,
+            .writer_epoch = state.controller_epoch,
+            .sender_epoch = services.controller_epoch};
+}
+
 }  // namespace
 
 std::vector<kafka::TopicPartition> electable_suspects(Services& services,
@@ -57,13 +72,7 @@ bool refuses_as_suspect(Services& services, const kafka::TopicPartition& id,
         return false;
     }
     const bool is_known = services.suspects.has_refused(id);
-    const bool refuses = services.suspects.refuses(id,
-                                                   {.leader_epoch = state.leader_epoch,
-                                                    .leads = state.leader == services.broker_id,
-                                                    .is_unclean = state.leader_recovery_state == 1,
-                                                    .writer_epoch = state.controller_epoch,
-                                                    .sender_epoch = services.controller_epoch},
-                                                   facts);
+    const bool refuses = services.suspects.refuses(id, offer_of(services, id, state), facts);
     if (refuses && !is_known) {
         services.events.emit(
             {kRefused, events::of_partition(id),

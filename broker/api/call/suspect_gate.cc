@@ -3,7 +3,8 @@
 namespace millrace::broker::api {
 
 // Our controller compares the logs only while the partition has no leader, so a refusal holds until
-// it has sent that state. It repeats the elections of earlier controllers, which may be Kafka's.
+// it has sent that state, and a follower in the ISR has not been compared. It repeats the elections
+// of earlier controllers, which may be Kafka's.
 bool SuspectGate::refuses(const kafka::TopicPartition& id, const Offer& offer,
                           const ElectionFacts& facts) {
     if (facts.controller == ControllerKind::millrace) {
@@ -12,7 +13,7 @@ bool SuspectGate::refuses(const kafka::TopicPartition& id, const Offer& offer,
         return false;  // no later epoch would bring the replica online again
     }
     const bool is_uncompared =
-        offer.leads ? has_refused(id) ||
+        offer.leads ? has_refused(id) || offer.has_followed ||
                           !(offer.is_unclean || x_comparing_epochs.contains(offer.writer_epoch))
                     : facts.controller == ControllerKind::kafka;
     if (!is_uncompared || facts.deleted_topics.contains(id.topic) ||

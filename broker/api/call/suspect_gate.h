@@ -28,7 +28,8 @@ class SuspectGate {
     struct Offer {
         std::int32_t leader_epoch = -1;
         bool leads = false;              // otherwise the partition has no leader
-        bool is_unclean = false;         // Kafka keeps this mark through later elections
+        bool is_unclean = false;         // an unclean election takes this broker into the ISR
+        bool has_followed = false;       // it was a follower in the ISR until this state
         std::int32_t writer_epoch = -1;  // of the controller that has written the state
         std::int32_t sender_epoch = -1;  // of the controller that sends it
     };

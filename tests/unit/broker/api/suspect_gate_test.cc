@@ -117,6 +117,31 @@ TEST_CASE("a broker that has stayed in the ISR without its log leads only after 
     REQUIRE(suspect.refuses(kLoneBrokerId, epoch + 1) != has_caught_up);
 }
 
+TEST_CASE("a suspect follower in the ISR is compared before our controller makes it leader") {
+    Suspect suspect(true);
+    const bool was_member = GENERATE(false, true);
+    suspect.state.isr = was_member ? suspect.state.replicas : std::vector{2};
+    REQUIRE_FALSE(suspect.refuses(2, 4));
+    suspect.broker.cluster.election_facts.controller = api::ControllerKind::millrace;
+    suspect.state.isr = {kLoneBrokerId};
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5) == was_member);
+    if (was_member) {
+        REQUIRE_FALSE(suspect.refuses(-1, 6));
+        REQUIRE_FALSE(suspect.refuses(kLoneBrokerId, 7));
+    }
+}
+
+TEST_CASE("an unclean election from before the start of the broker does not excuse a suspect") {
+    Suspect suspect(GENERATE(false, true));
+    suspect.state.leader_recovery_state = 1;
+    if (GENERATE(false, true)) {
+        suspect.broker.cluster.election_facts.controller = api::ControllerKind::unknown;
+        REQUIRE_FALSE(suspect.refuses(-1, 4));
+        suspect.broker.cluster.election_facts.controller = api::ControllerKind::kafka;
+    }
+    REQUIRE(suspect.refuses(kLoneBrokerId, 5));
+}
+
 TEST_CASE("our controller's repetition of an election counts only if its writer was ours too") {
     Suspect suspect(GENERATE(false, true));
     suspect.broker.cluster.election_facts.controller = api::ControllerKind::millrace;
