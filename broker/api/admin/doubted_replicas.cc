@@ -113,6 +113,9 @@ bool stays_without_log(Services& services, const kafka::TopicPartition& id,
     if (services.metadata.is_alive(state.leader)) {
         return false;
     }
+    if (state.leader >= 0) {
+        services.suspects.note_follower_without_log(id);
+    }
     log_warning("replica",
                 "{}: this broker is in the ISR and has no log of it; start all replicas "
                 "({}), or give up their records by an unclean election",

@@ -13,9 +13,10 @@ bool SuspectGate::refuses(const kafka::TopicPartition& id, const Offer& offer,
         return false;  // no later epoch would bring the replica online again
     }
     const bool is_uncompared =
-        offer.leads ? has_refused(id) || offer.has_followed ||
-                          !(offer.is_unclean || x_comparing_epochs.contains(offer.writer_epoch))
-                    : facts.controller == ControllerKind::kafka;
+        offer.leads
+            ? has_refused(id) || offer.has_followed || x_followers_without_log.contains(id) ||
+                  !(offer.is_unclean || x_comparing_epochs.contains(offer.writer_epoch))
+            : facts.controller == ControllerKind::kafka;
     if (!is_uncompared || facts.deleted_topics.contains(id.topic) ||
         facts.new_partitions.contains(id)) {
         forget(id);

@@ -35,7 +35,14 @@ class SuspectGate {
     };
 
     bool refuses(const kafka::TopicPartition& id, const Offer& offer, const ElectionFacts& facts);
-    void forget(const kafka::TopicPartition& id) { x_refused.erase(id); }
+    void forget(const kafka::TopicPartition& id) {
+        x_refused.erase(id);
+        x_followers_without_log.erase(id);
+    }
+    // This broker is a follower in the ISR, and creates no log while the leader is down.
+    void note_follower_without_log(const kafka::TopicPartition& id) {
+        x_followers_without_log.insert(id);
+    }
     bool has_refused(const kafka::TopicPartition& id) const { return x_refused.contains(id); }
     // Whether a refused partition has reached another leader epoch. A controller sends an offline
     // replica no further state until its broker asks for it.
@@ -43,6 +50,7 @@ class SuspectGate {
 
  private:
     std::map<kafka::TopicPartition, std::int32_t> x_refused;  // with the last known leader epoch
+    std::set<kafka::TopicPartition> x_followers_without_log;
     std::set<std::int32_t> x_comparing_epochs;  // of the controllers that are known to be ours
 };
 

@@ -113,12 +113,12 @@ TEST_CASE("a broker that has stayed in the ISR without its log leads only after 
     REQUIRE(as_text(suspect.broker.files.contents("/logs/millrace-suspect-checkpoint"))
                 .contains("t 0"));
     const bool has_caught_up = GENERATE(false, true);
-    REQUIRE(suspect.broker.replicas->find("t", 0)->append_fetched({}, has_caught_up ? 0 : 1).ok());
+    suspect.broker.replicas->find("t", 0)->log().set_suspect(!has_caught_up);
     REQUIRE(suspect.refuses(kLoneBrokerId, epoch + 1) != has_caught_up);
 }
 
 TEST_CASE("a suspect follower in the ISR is compared before our controller makes it leader") {
-    Suspect suspect(true);
+    Suspect suspect(GENERATE(false, true));
     const bool was_member = GENERATE(false, true);
     suspect.state.isr = was_member ? suspect.state.replicas : std::vector{2};
     REQUIRE_FALSE(suspect.refuses(2, 4));
