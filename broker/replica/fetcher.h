@@ -67,6 +67,8 @@ class Fetcher {
         // What the request under way asks for.
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
+        // A suspect log is trusted once it is stored up to this offset.
+        std::int64_t needed_end = log::kNoLimit;
         // The log start has been taken from this leader, and the connection has held since.
         bool has_leader_start = false;
         bool asks_range = false;
@@ -105,6 +107,8 @@ class Fetcher {
     bool take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
+    void find_needed_end(Entry& entry, Partition& partition);
+    static void trust_if_complete(Followed& followed, Partition& partition);
     // At a restart, Kafka takes its first segment for the log start. Only a later rise is an order.
     bool is_start_doubtful(const Followed& followed) const {
         return x_is_leader_kafka && !followed.has_leader_start;

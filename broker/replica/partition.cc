@@ -276,9 +276,6 @@ log::AppendResult Partition::append_fetched(BytesView records, std::int64_t lead
         store_soon();
     }
     x_follower_lag = std::max<std::int64_t>(leader_high_watermark - x_log.log_end_offset(), 0);
-    if (x_follower_lag == 0) {
-        x_log.set_suspect(false);
-    }
     raise_high_watermark(std::min(leader_high_watermark, x_log.log_end_offset()));
     return result;
 }

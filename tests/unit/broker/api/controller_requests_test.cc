@@ -524,7 +524,7 @@ TEST_CASE("a member of the ISR without a log says so until somebody leads") {
     REQUIRE(broker.replicas->find("t", 0)->follows());
 }
 
-TEST_CASE("a suspect replica says so until it leads or has what its leader has committed") {
+TEST_CASE("a suspect replica says so, and is no longer suspect once it leads") {
     LoneBroker broker;
     kafka::LeaderAndIsrRequest request = leader_of("t", 1, 4);
     auto& state = request.topic_states[0].partition_states[0];
@@ -543,12 +543,7 @@ TEST_CASE("a suspect replica says so until it leads or has what its leader has c
     state.leader = GENERATE(std::int32_t{kLoneBrokerId}, 2);
     state.leader_epoch = 5;
     REQUIRE(broker.ask(request, 7)->error_code == 0);
-    if (partition.follows()) {
-        REQUIRE(partition.append_fetched({}, 1).ok());
-        REQUIRE(partition.log().is_suspect());
-        REQUIRE(partition.append_fetched({}, 0).ok());
-    }
-    REQUIRE_FALSE(partition.log().is_suspect());
+    REQUIRE(partition.log().is_suspect() == partition.follows());
 }
 
 }  // namespace controller_requests_test

@@ -410,6 +410,44 @@ TEST_CASE("an emptied follower notes the epoch of its leader, unless that runs K
     REQUIRE(log.epochs().latest() == (is_kafka ? -1 : 3));
 }
 
+TEST_CASE("a suspect member of the ISR is trusted once it has stored its leader's whole log") {
+    World world(17);
+    const std::int64_t leader_end = GENERATE(0, 2, 3);
+    world.leader.on<kafka::ListOffsetsRequest>(
+        [leader_end](const kafka::ListOffsetsRequest& request, const auto&) {
+            kafka::ListOffsetsResponse response;
+            response.topics.emplace_back().partitions.emplace_back().offset =
+                request.topics.at(0).partitions.at(0).timestamp == -1 ? leader_end : 0;
+            return response;
+        });
+    log::PartitionLog& log = world.replicas->find("t", 0)->log();
+    log.set_suspect(true);
+    world.disk.run_until_idle();
+    const Bytes batch = batch_at(0, 3, 2);
+    world.answers = {world.answer(0, leader_end > 0 ? batch : BytesView())};
+    world.fetcher->follow({"t", kafka::PartitionId(0)});
+    world.loop.advance(1ms);
+    REQUIRE(log.log_end_offset() == std::min<std::int64_t>(leader_end, 2));
+    REQUIRE(log.is_suspect() == (leader_end > 0));
+    world.disk.run_until_idle();
+    world.loop.advance(1ms);
+    REQUIRE(log.is_suspect() == (leader_end > 2));
+}
+
+TEST_CASE("a suspect outside the ISR is trusted once it has what its leader has committed") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    replica::Leadership leadership = partition.leadership();
+    leadership.isr = {kLeader};
+    ++leadership.leader_epoch;
+    REQUIRE(partition.apply(leadership));
+    partition.log().set_suspect(true);
+    const std::int64_t committed = GENERATE(0, 1);
+    world.answers = {world.answer(committed)};
+    world.follow();
+    REQUIRE(partition.log().is_suspect() == (committed > 0));
+}
+
 TEST_CASE("a leader of an older release is asked in a version that it knows") {
     World world(17);
     world.leader.on<kafka::ApiVersionsRequest>([](const kafka::ApiVersionsRequest&, const auto&) {
