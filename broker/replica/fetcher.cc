@@ -303,8 +303,7 @@ void Fetcher::ask(Instant next) {
 void Fetcher::pump() {
     const Instant now = x_runtime.loop.now();
     for (Entry* entry : x_synced) {
-        if (Partition* synced = followed_partition(*entry)) {
-            trust_if_complete(entry->second, *synced);
+        if (const Partition* synced = followed_partition(*entry)) {
             entry->second.pace.stored(synced->stored_end(), synced->log().log_end_offset(), now);
         }
     }
@@ -341,6 +340,8 @@ void Fetcher::pump() {
         greet();
         return;
     }
+    x_suspects.review(*x_client,
+                      version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets));
     ask(next);
 }
 
@@ -508,37 +509,7 @@ void Fetcher::append(Entry& entry, Partition& partition,
         log::note_followed_epoch(partition.log(), partition.leadership().leader_epoch);
     }
     entry.second.has_leader_start = true;
-    if (partition.log().is_suspect() && !entry.second.is_behind &&
-        entry.second.needed_end == log::kNoLimit) {
-        find_needed_end(entry, partition);
-    }
-}
-
-// A leader's high watermark is low after a crash, and cannot pass a member of the ISR. So only the
-// leader's log end shows that a suspect member has all acknowledged records.
-void Fetcher::find_needed_end(Entry& entry, Partition& partition) {
-    if (std::ranges::count(partition.leadership().isr, x_options.broker_id) == 0) {
-        partition.log().set_suspect(false);
-        return;
-    }
-    const RangeQuestion question{
-        entry.first, x_options.broker_id, entry.second.leader_epoch,
-        version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets)};
-    ask_leader_range(*x_client, question, [this, question](const auto& range) {
-        const auto found = x_followed.find(question.partition);
-        Partition* held = found == x_followed.end() ? nullptr : followed_partition(*found);
-        if (range && held != nullptr && held->leadership().leader_epoch == question.leader_epoch) {
-            found->second.needed_end = range->end;
-            trust_if_complete(found->second, *held);
-        }
-    });
-}
-
-void Fetcher::trust_if_complete(Followed& followed, Partition& partition) {
-    if (partition.stored_end() >= followed.needed_end) {
-        followed.needed_end = log::kNoLimit;
-        partition.log().set_suspect(false);
-    }
+    x_suspects.fetched(partition);
 }
 
 void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& partition) {
@@ -577,7 +548,7 @@ void Fetcher::perform(const Follower::Step& step, Entry& entry, Partition& parti
 }
 
 void Fetcher::cut_if_permitted(Entry& entry, Partition& partition, const Follower::Cut& cut) {
-    entry.second.needed_end = log::kNoLimit;  // the leader of a mirror may have cut its own log
+    x_suspects.forget(entry.first);
     DivergentTail& tail = partition.divergent_tail(x_replicas);
     if (const auto new_end = tail.permit(cut, x_options.inquire, entry.second.core)) {
         truncate(partition, *new_end);

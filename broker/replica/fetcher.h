@@ -16,6 +16,7 @@
 #include "broker/replica/follower.h"
 #include "broker/replica/leader_session.h"
 #include "broker/replica/replica_set.h"
+#include "broker/replica/suspect_followers.h"
 #include "broker/replica/throttle.h"
 #include "lib/kafka/broker_protocol.h"
 #include "lib/kafka/client/client.h"
@@ -67,8 +68,6 @@ class Fetcher {
         // What the request under way asks for.
         std::int64_t offset = -1;
         std::int32_t leader_epoch = -1;
-        // A suspect log is trusted once it is stored up to this offset.
-        std::int64_t needed_end = log::kNoLimit;
         // The log start has been taken from this leader, and the connection has held since.
         bool has_leader_start = false;
         bool asks_range = false;
@@ -107,8 +106,6 @@ class Fetcher {
     bool take(const std::string& topic, const kafka::FetchResponse::Topic::Partition& answer);
     void append(Entry& entry, Partition& partition,
                 const kafka::FetchResponse::Topic::Partition& answer);
-    void find_needed_end(Entry& entry, Partition& partition);
-    static void trust_if_complete(Followed& followed, Partition& partition);
     // At a restart, Kafka takes its first segment for the log start. Only a later rise is an order.
     bool is_start_doubtful(const Followed& followed) const {
         return x_is_leader_kafka && !followed.has_leader_start;
@@ -132,6 +129,7 @@ class Fetcher {
     // Partitions outside the session: new ones, and those that pause.
     std::set<std::pair<Instant, kafka::TopicPartition>> x_postponed;
     LeaderSession x_session;
+    SuspectFollowers x_suspects{x_replicas};
     std::unique_ptr<kafka::Client> x_client;
     bool x_busy = false;
     bool x_is_leader_kafka = false;

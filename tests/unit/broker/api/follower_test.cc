@@ -68,6 +68,22 @@ struct World : LoneBroker {
         partition.records.bytes = records;
         return response;
     }
+    void tell_log_ends(std::int64_t end, std::size_t refusals = 0) {
+        leader.on<kafka::ListOffsetsRequest>([=, this](const auto& request, const auto&) {
+            kafka::ListOffsetsResponse response;
+            auto& topic = response.topics.emplace_back();
+            topic.name = "t";
+            for (const auto& one : request.topics.at(0).partitions) {
+                auto& told = topic.partitions.emplace_back();
+                told.partition_index = one.partition_index;
+                told.offset = end;
+                if (leader.count(kafka::ApiKey::list_offsets) <= refusals) {
+                    told.error_code = kafka::to_wire(kafka::ErrorCode::topic_authorization_failed);
+                }
+            }
+            return response;
+        });
+    }
     void follow() {
         fetcher->follow({"t", kafka::PartitionId(0)});
         loop.advance(1ms);
@@ -413,25 +429,48 @@ TEST_CASE("an emptied follower notes the epoch of its leader, unless that runs K
 TEST_CASE("a suspect member of the ISR is trusted once it has stored its leader's whole log") {
     World world(17);
     const std::int64_t leader_end = GENERATE(0, 2, 3);
-    world.leader.on<kafka::ListOffsetsRequest>(
-        [leader_end](const kafka::ListOffsetsRequest& request, const auto&) {
-            kafka::ListOffsetsResponse response;
-            response.topics.emplace_back().partitions.emplace_back().offset =
-                request.topics.at(0).partitions.at(0).timestamp == -1 ? leader_end : 0;
-            return response;
-        });
+    world.tell_log_ends(leader_end);
     log::PartitionLog& log = world.replicas->find("t", 0)->log();
     log.set_suspect(true);
     world.disk.run_until_idle();
     const Bytes batch = batch_at(0, 3, 2);
     world.answers = {world.answer(0, leader_end > 0 ? batch : BytesView())};
+    world.answers[0].takes_reports = true;
     world.fetcher->follow({"t", kafka::PartitionId(0)});
-    world.loop.advance(1ms);
+    world.loop.advance(20ms);
     REQUIRE(log.log_end_offset() == std::min<std::int64_t>(leader_end, 2));
+    REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 1);
     REQUIRE(log.is_suspect() == (leader_end > 0));
     world.disk.run_until_idle();
-    world.loop.advance(1ms);
+    world.leader.hang_up();  // it has held the second fetch
+    world.loop.advance(2s);
     REQUIRE(log.is_suspect() == (leader_end > 2));
+}
+
+TEST_CASE("many idle suspects ask for their leader's ends together, and again after an error") {
+    constexpr std::int32_t kPartitions = 600;
+    World world(13);
+    world.tell_log_ends(0, 1);
+    kafka::FetchResponse nothing_new;
+    nothing_new.session_id = kSession;
+    world.answers = {world.answer(0), nothing_new};
+    auto& answered = world.answers[0].topics[0].partitions;
+    answered.resize(kPartitions, answered[0]);
+    for (std::int32_t number = 0; number < kPartitions; ++number) {
+        answered[static_cast<std::size_t>(number)].partition_index = number;
+        replica::Partition& partition =
+            **world.replicas->obtain({"t", kafka::PartitionId(number)}, world.id, true);
+        REQUIRE(partition.apply(world.replicas->find("t", 0)->leadership()));
+        partition.log().set_suspect(true);
+        world.fetcher->follow(partition.id());
+    }
+    world.follow();
+    world.loop.advance(10ms);
+    REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 2);
+    REQUIRE(world.leader.connections_made() == 1);
+    for (std::int32_t number = 0; number < kPartitions; ++number) {
+        REQUIRE_FALSE(world.replicas->find("t", number)->log().is_suspect());
+    }
 }
 
 TEST_CASE("a suspect outside the ISR is trusted once it has what its leader has committed") {
