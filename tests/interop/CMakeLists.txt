@@ -153,7 +153,7 @@ millrace_interop_test(page_walk.quotas 70 ${CMAKE_SOURCE_DIR}/docs/operations/qu
 millrace_interop_test(broker_controller 120 ${BIN})
 millrace_interop_test(broker_shortages 300 LONG ${BIN})
 millrace_interop_test(broker_accidents 240 ${BIN})
-millrace_interop_test(broker_accidents.java 240 FOREIGN LONG ${BIN} java_leader java_controller)
+millrace_interop_test(broker_accidents.java 240 FOREIGN LONG ${BIN} java_leader java_controller java_restart)
 millrace_interop_test(broker_lost_files 240 ${BIN})
 millrace_interop_test(broker_bulk_space 240 ${BIN})
 millrace_interop_test(broker_full_disks 240 ${BIN})

@@ -1,7 +1,7 @@
 """An accident of one replica does not spread: broker_accidents.py BINARIES [SCENE...]
 
 Log directories go back to a copy, a leader lacks committed records with and without an unclean election, and a disk hangs.
-The scenes java_leader and java_controller need Apache Kafka, and run only if they are named."""
+The scenes java_leader, java_controller and java_restart need Apache Kafka, and run only if they are named."""
 import json
 import os
 import re
@@ -214,6 +214,33 @@ def java_controller(cluster, checks):
         checks.equal(f"{topic}: the replica has all records again", values(cluster, topic), ["old", "new1", "new2"])
 
 
+def java_restart(cluster, checks):
+    """A broker without its log stays in the ISR, because all brokers restart before Kafka's controller does. It may lead once it has caught up."""
+    other, wiped, java = cluster.brokers
+    create(cluster, "member", 2, 1)
+    write(cluster, "member", "new1", "new2")
+    for broker in (wiped, other, java):
+        broker.kill()
+    shutil.rmtree(wiped.data / "member-0")
+    eventually(lambda: "[]" in cluster.shell("ls", "/brokers/ids"), SECONDS, what="all sessions expire")
+    cluster.shell("create", "/controller", '{"version":1,"brokerid":9}')
+    java.spawn()
+    wiped.spawn()
+    eventually(lambda: "[1, 2]" in cluster.shell("ls", "/brokers/ids"), SECONDS, what="both brokers register")
+    wiped.process.send_signal(signal.SIGSTOP)
+    cluster.shell("delete", "/controller")
+    eventually(lambda: '"brokerid":2' in cluster.shell("get", "/controller"), SECONDS, 0.05, what="Kafka controls")
+    wiped.process.send_signal(signal.SIGCONT)
+    eventually(lambda: (wiped.data / f"member-0/{2:020}.log").exists(), SECONDS, what="the log is copied")
+    eventually(lambda: not any("member 0" in path.read_text() for path in wiped.data.glob("millrace-suspect-checkpoint")), SECONDS,
+               what="the log is no longer suspect")
+    state = cluster.shell("get", "/brokers/topics/member/partitions/0/state")
+    checks.check("the controller has not removed the member", '"leader_epoch":0' in state, state)
+    java.kill()
+    settle(cluster, "member", 1, {1})
+    checks.equal("the member leads with all records", values(cluster, "member"), ["old", "new1", "new2"])
+
+
 def unnoticed_loss(cluster, checks):
     """The directory has the latest millrace-history, like a snapshot of the device from just before a crash."""
     _, intact, restored = cluster.brokers
@@ -386,7 +413,7 @@ def hanging_disk(cluster, checks):
 def main(binaries, *names):
     checks = Checks("broker_accidents")
     scenes = (old_volume, recent_copy, unnoticed_loss, missed_election, emptied_replica, compacted_tail, hanging_disk)
-    for scene in [scene for scene in (*scenes, java_leader, java_controller) if scene.__name__ in names] or scenes:
+    for scene in [scene for scene in (*scenes, java_leader, java_controller, java_restart) if scene.__name__ in names] or scenes:
         java, jars = ([2], kafka_jars()) if scene not in scenes else ([], "")
         if jars is None:
             return SKIPPED
