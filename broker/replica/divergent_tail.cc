@@ -71,6 +71,12 @@ void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id
     }
 }
 
+// The leader of a mirror takes the next fetch for the proof that a cut is durable.
+bool is_cut_unfinished(const log::PartitionLog& log) {
+    return log.is_truncating() || !log.durability().is_settled() ||
+           (log.config().mirror == log::MirrorRole::closed && log.durability().is_syncing());
+}
+
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then) {
     log::PartitionLog& log = partition.log();

@@ -23,6 +23,9 @@ void report_truncation(const events::Sink& sink, const kafka::TopicPartition& id
 void truncate_replica(Partition& partition, std::int64_t new_end, const events::Sink& sink,
                       std::function<void(const Status&)> then);
 
+// Whether a truncation still keeps the follower from fetching.
+bool is_cut_unfinished(const log::PartitionLog& log);
+
 // Whether a follower must start anew although its leader has all of its offsets.
 bool is_outdated_copy(const Partition& partition, ReplicaSet& replicas);
 

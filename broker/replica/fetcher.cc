@@ -42,12 +42,6 @@ log::SpaceUse space_use_of(const Partition& partition, std::int32_t broker_id) {
                : log::SpaceUse::follower;
 }
 
-// The leader of a mirror takes the next fetch for the proof that a cut is durable.
-bool is_cut_unfinished(const log::PartitionLog& log) {
-    return log.is_truncating() || !log.durability().is_settled() ||
-           (log.config().mirror == log::MirrorRole::closed && log.durability().is_syncing());
-}
-
 LeaderSession::Wanted position_of(const Partition& partition) {
     const log::PartitionLog& log = partition.log();
     return {log.topic_id().value_or(kafka::Uuid{}),
