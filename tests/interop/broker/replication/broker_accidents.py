@@ -215,7 +215,7 @@ def java_controller(cluster, checks):
 
 
 def java_restart(cluster, checks):
-    """A broker without its log stays in the ISR, because all brokers restart before Kafka's controller does. It may lead once it has caught up."""
+    """A broker without its log stays in the ISR, because it registers before Kafka's controller starts. It catches up, and may lead."""
     other, wiped, java = cluster.brokers
     create(cluster, "member", 2, 1)
     write(cluster, "member", "new1", "new2")
