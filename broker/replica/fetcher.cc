@@ -222,10 +222,13 @@ void Fetcher::want(Entry& entry, Partition& partition) {
     const log::PartitionLog& log = partition.log();
     // A start from the bucket is progress too. If the pauses kept growing, a leader with a short local
     // retention would have dropped the next records again before every fetch.
-    if (log.log_end_offset() > followed.offset) {
+    if (log.log_end_offset() > std::exchange(followed.offset, log.log_end_offset())) {
         followed.core.appended();
     }
-    followed.offset = log.log_end_offset();
+    // A suspect needs one answer to be trusted, and a session omits a partition without news.
+    if (log.is_suspect() && !followed.has_leader_start && x_session.knows(id)) {
+        x_session.lost();
+    }
     followed.leader_epoch = partition.leadership().leader_epoch;
     followed.told_stored = partition.stored_end();
     LeaderSession::Wanted wanted = position_of(partition);
@@ -301,6 +304,7 @@ void Fetcher::pump() {
             entry->second.pace.stored(synced->stored_end(), synced->log().log_end_offset(), now);
         }
     }
+    x_suspects.trust_complete_logs();
     const bool fetches = !x_busy && !awaits_disk();
     if (fetches) {
         review();
@@ -334,8 +338,8 @@ void Fetcher::pump() {
         greet();
         return;
     }
-    x_suspects.review(*x_client,
-                      version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets));
+    x_suspects.ask_for_ends(
+        *x_client, version_for(kafka::ApiKey::list_offsets, x_options.protocol.list_offsets));
     ask(next);
 }
 

@@ -19,9 +19,11 @@ void SuspectFollowers::fetched(Partition& partition) {
     }
 }
 
-void SuspectFollowers::review(kafka::Client& leader, std::int16_t version) {
+void SuspectFollowers::ask_for_ends(kafka::Client& leader, std::int16_t version) {
     constexpr std::int64_t kLatest = -1;
-    trust_complete_logs();
+    if (x_replicas.surroundings().loop.now() < x_asks_from) {
+        return;
+    }
     kafka::ListOffsetsRequest request;
     request.replica_id = x_replicas.surroundings().broker_id;
     for (const auto& [id, member] : x_members) {
@@ -48,6 +50,7 @@ void SuspectFollowers::answered(const Result<kafka::ListOffsetsResponse>& respon
     if (!response) {
         return;
     }
+    const Instant now = x_replicas.surroundings().loop.now();
     for (const auto& topic : response->topics) {
         for (const auto& answer : topic.partitions) {
             const kafka::TopicPartition id{topic.name, kafka::PartitionId(answer.partition_index)};
@@ -55,8 +58,11 @@ void SuspectFollowers::answered(const Result<kafka::ListOffsetsResponse>& respon
             const auto found = x_members.find(id);
             if (found != x_members.end() && error == kafka::ErrorCode::none && answer.offset >= 0) {
                 found->second.needed_end = answer.offset;
-            } else if (error == kafka::ErrorCode::topic_authorization_failed) {
-                log_limited(LogLevel::warning, "replica", x_replicas.surroundings().loop.now(),
+                continue;
+            }
+            x_asks_from = now + 1s;
+            if (error == kafka::ErrorCode::topic_authorization_failed) {
+                log_limited(LogLevel::warning, "replica", now,
                             "{} stays suspect, because its leader does not tell where its log "
                             "ends; allow this broker's principal Describe on the topic",
                             id.to_string());

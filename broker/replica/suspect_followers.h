@@ -21,7 +21,9 @@ class SuspectFollowers {
     // The log is about to be truncated. The leader of a mirror may have cut its own log.
     void forget(const kafka::TopicPartition& id) { x_members.erase(id); }
     // Call this before each fetch. It asks for all unknown ends with one ListOffsets request.
-    void review(kafka::Client& leader, std::int16_t version);
+    void ask_for_ends(kafka::Client& leader, std::int16_t version);
+    // Call this after syncs, and after changes of the followed partitions.
+    void trust_complete_logs();
 
  private:
     struct Member {
@@ -30,10 +32,10 @@ class SuspectFollowers {
     };
 
     void answered(const Result<kafka::ListOffsetsResponse>& response);
-    void trust_complete_logs();
 
     ReplicaSet& x_replicas;
     std::map<kafka::TopicPartition, Member> x_members;
+    Instant x_asks_from;  // the end of the pause after an error
     runtime::Life x_life;
 };
 

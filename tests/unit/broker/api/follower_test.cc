@@ -442,18 +442,36 @@ TEST_CASE("a suspect member of the ISR is trusted once it has stored its leader'
     REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 1);
     REQUIRE(log.is_suspect() == (leader_end > 0));
     world.disk.run_until_idle();
-    world.leader.hang_up();  // it has held the second fetch
-    world.loop.advance(2s);
+    world.loop.advance(1ms);  // the leader still holds the second fetch
     REQUIRE(log.is_suspect() == (leader_end > 2));
 }
 
-TEST_CASE("many idle suspects ask for their leader's ends together, and again after an error") {
+TEST_CASE("a suspect begins a new session after a cut, because Kafka would omit its idle log") {
+    World world(17);
+    replica::Partition& partition = *world.replicas->find("t", 0);
+    REQUIRE(partition.append_fetched(batch_at(0, 0, 2), 0).ok());
+    REQUIRE(partition.append_fetched(batch_at(2, 1, 2), 0).ok());
+    world.disk.run_until_idle();
+    const bool is_suspect = GENERATE(false, true);
+    partition.log().set_suspect(is_suspect);
+    world.answers = {world.answer(2)};
+    world.answers[0].topics[0].partitions[0].diverging_epoch = {0, 2};
+    world.follow();
+    for (int i = 0; i < 10; ++i) {
+        world.loop.advance(20ms);
+        world.disk.run_until_idle();
+    }
+    REQUIRE(partition.log().log_end_offset() == 2);
+    REQUIRE(world.asked.at(1).session_epoch == (is_suspect ? 0 : 1));
+}
+
+TEST_CASE("many idle suspects ask for their leader's ends together, and pause after an error") {
     constexpr std::int32_t kPartitions = 600;
     World world(13);
     world.tell_log_ends(0, 1);
     kafka::FetchResponse nothing_new;
     nothing_new.session_id = kSession;
-    world.answers = {world.answer(0), nothing_new};
+    world.answers = {world.answer(0), nothing_new, nothing_new};
     auto& answered = world.answers[0].topics[0].partitions;
     answered.resize(kPartitions, answered[0]);
     for (std::int32_t number = 0; number < kPartitions; ++number) {
@@ -466,8 +484,13 @@ TEST_CASE("many idle suspects ask for their leader's ends together, and again af
     }
     world.follow();
     world.loop.advance(10ms);
-    REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 2);
+    REQUIRE(world.asked.size() == 4);
+    REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 1);
     REQUIRE(world.leader.connections_made() == 1);
+    world.loop.advance(1s);
+    world.leader.hang_up();  // it has held the last fetch
+    world.loop.advance(2s);
+    REQUIRE(world.leader.count(kafka::ApiKey::list_offsets) == 2);
     for (std::int32_t number = 0; number < kPartitions; ++number) {
         REQUIRE_FALSE(world.replicas->find("t", number)->log().is_suspect());
     }
