@@ -7,6 +7,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/collections.h"
+#include "lib/base/copy_bytes.h"
 #include "lib/kafka/topic_name.h"
 #include "lib/wire/crc32c.h"
 #include "lib/wire/fixed_writer.h"
@@ -116,7 +117,7 @@ void encode_frame(std::uint64_t journal_id, const FrameHeader& header,
     std::size_t used = kFrameHeaderBytes;
     const auto put = [&](BytesView bytes) {
         CHECK(used + bytes.size() <= frame.size());
-        std::ranges::copy(bytes, frame.subspan(used).begin());
+        copy_bytes(bytes, frame.subspan(used).data());
         used += bytes.size();
     };
     wire::Writer entry_headers;

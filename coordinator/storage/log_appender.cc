@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/copy_bytes.h"
+
 namespace millrace::coordinator::storage {
 namespace {
 
@@ -70,7 +72,7 @@ Status LogAppender::append_blocks(std::span<const BytesView> pieces, std::size_t
                 position += std::exchange(used, 0);
             }
             const std::size_t count = std::min(piece.size(), buffer.size() - used);
-            std::ranges::copy(piece.first(count), buffer.subspan(used).begin());
+            copy_bytes(piece.first(count), buffer.subspan(used).data());
             used += count;
             piece = piece.subspan(count);
         }

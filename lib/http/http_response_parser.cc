@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 
+#include "lib/base/copy_bytes.h"
 #include "lib/base/text.h"
 #include "lib/base/unicode.h"
 #include "lib/runtime/buffer_pool.h"
@@ -114,7 +115,7 @@ class HttpResponseParser::Message final : public boost::beast::http::basic_parse
         if (bytes.size() > x_buffer.capacity() - x_size) {
             reserve(std::min(2 * (x_size + bytes.size()), x_bytes_max));
         }
-        std::ranges::copy(as_bytes(bytes), x_buffer.data() + x_size);
+        copy_bytes(as_bytes(bytes), x_buffer.data() + x_size);
         x_size += bytes.size();
         return bytes.size();
     }

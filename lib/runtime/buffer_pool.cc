@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/copy_bytes.h"
+
 namespace millrace::runtime {
 namespace {
 
@@ -126,7 +128,7 @@ SharedBuffer pooled_buffer(std::size_t capacity) {
 
 SharedBytes pooled_copy(BytesView bytes) {
     const SharedBuffer buffer = pooled_buffer(bytes.size());
-    std::ranges::copy(bytes, buffer.data());
+    copy_bytes(bytes, buffer.data());
     return buffer.share(0, bytes.size());
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "lib/base/copy_bytes.h"
 #include "lib/runtime/loop_monitor.h"
 
 namespace millrace::runtime {
@@ -63,8 +64,8 @@ class LentFile final : public File, public std::enable_shared_from_this<LentFile
     Result<std::size_t> read_at(std::uint64_t offset, std::span<std::byte> buffer) override {
         if (x_is_copied) {
             TRY(Status(x_copy_status));
-            std::ranges::copy(BytesView(x_copy).subspan(offset - x_copy_offset, buffer.size()),
-                              buffer.begin());
+            copy_bytes(BytesView(x_copy).subspan(offset - x_copy_offset, buffer.size()),
+                       buffer.data());
             return buffer.size();
         }
         const LoopMonitor::Scope exempt(nullptr);

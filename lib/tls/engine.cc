@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/copy_bytes.h"
 #include "lib/runtime/address.h"
 #include "lib/runtime/buffer_pool.h"
 
@@ -367,7 +368,7 @@ Status Engine::decrypt(BytesView input, runtime::InputBuffer& plain) {
 
 void Engine::add_output(BytesView bytes) {
     if (x_output.empty() && bytes.size() <= x_room.size()) {
-        std::ranges::copy(bytes, x_room.begin());
+        copy_bytes(bytes, x_room.data());
         x_room = x_room.subspan(bytes.size());
     } else {
         x_output.insert(x_output.end(), bytes.begin(), bytes.end());

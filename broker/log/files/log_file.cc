@@ -7,6 +7,7 @@
 #include "broker/log/format/file_names.h"
 #include "lib/base/check.h"
 #include "lib/base/collections.h"
+#include "lib/base/copy_bytes.h"
 #include "lib/base/log.h"
 #include "lib/runtime/block_reservation.h"
 #include "lib/runtime/page_advice.h"
@@ -114,7 +115,7 @@ void LogFile::append_copy(std::span<const BytesView> parts, std::size_t bytes) {
     Piece& piece = x_memory.back();
     std::size_t used = piece.bytes.size();
     for (const BytesView part : parts) {
-        std::ranges::copy(part, x_buffer.data() + used);
+        copy_bytes(part, x_buffer.data() + used);
         used += part.size();
     }
     piece.bytes = x_buffer.share(0, used);
@@ -433,7 +434,7 @@ Result<std::size_t> LogFile::read_at(std::uint64_t offset, std::span<std::byte> 
         }
     }
     for (const SharedBytes& piece : found.memory) {
-        std::ranges::copy(piece.view(), buffer.data() + count);
+        copy_bytes(piece.view(), buffer.data() + count);
         count += piece.size();
     }
     return count;

@@ -8,6 +8,7 @@
 #include "broker/log/partition/index_repair.h"
 #include "broker/log/partition/replay.h"
 #include "broker/tier/format/lineage.h"
+#include "lib/base/copy_bytes.h"
 #include "lib/runtime/buffer_pool.h"
 
 namespace millrace::broker::tier {
@@ -94,7 +95,7 @@ Result<log::ReadResult> SegmentExport::verify_more(log::LogView& view) {
 Result<std::size_t> SegmentExport::read_batches(log::LogView& view, std::span<std::byte> room) {
     std::size_t size = std::min(room.size(), x_overflow.size());
     if (size > 0) {
-        std::ranges::copy(x_overflow.view().first(size), room.data());
+        copy_bytes(x_overflow.view().first(size), room.data());
         x_overflow = x_overflow.slice(size, x_overflow.size() - size);
     }
     while (x_overflow.empty() && x_verified_end < x_segment.end_offset) {
@@ -171,11 +172,11 @@ Result<SharedBytes> SegmentExport::next_part(log::LogView& view) {
     const std::size_t added = std::min(kPartBytes - size, x_trailer.size());
     if (size + added > part.capacity()) {
         SharedBuffer larger = runtime::pooled_buffer(size + added);
-        std::ranges::copy(batches, larger.data());
+        copy_bytes(batches, larger.data());
         part = std::move(larger);
     }
     if (added > 0) {
-        std::ranges::copy(x_trailer.view().first(added), part.data() + size);
+        copy_bytes(x_trailer.view().first(added), part.data() + size);
         x_trailer = x_trailer.slice(added, x_trailer.size() - added);
     }
     return part.share(0, size + added);

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <utility>
 
+#include "lib/base/copy_bytes.h"
 #include "lib/runtime/buffer_pool.h"
 
 namespace millrace::runtime {
@@ -159,7 +160,7 @@ void InputBuffer::make_room(std::size_t count, std::size_t expected) {
     }
     const std::size_t capacity = std::max({2 * size(), size() + count, expected});
     auto bytes = std::make_unique_for_overwrite<std::byte[]>(capacity);
-    std::ranges::copy(view(), bytes.get());
+    copy_bytes(view(), bytes.get());
     end_reservation();
     x_frame = {};
     x_plain = std::move(bytes);
