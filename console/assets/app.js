@@ -69,7 +69,9 @@ function onKey(event) {
   search.focus();
 }
 
-/** @extends {Component<object, {session?: Session, problem?: Problem, wasTokenTyped?: boolean}>} */
+/** @typedef {{session?: Session, problem?: Problem, wasTokenTyped?: boolean}} AppState */
+
+/** @extends {Component<object, AppState>} */
 class App extends Component {
   shownPath = "";
   retry = 0;

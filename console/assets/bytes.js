@@ -66,7 +66,7 @@ export function jsonAt(text, path) {
 /** Cuts a text into pages, at the end of a line if there is one. @param {string} text */
 function textPages(text) {
   const pages = [];
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     let page = text.slice(start, start + PAGE_CHARACTERS);
     if (start + page.length < text.length) page = page.slice(0, page.lastIndexOf("\n") + 1) || page.replace(/[\ud800-\udbff]$/, "");
     pages.push(page);

@@ -18,7 +18,9 @@ import { code, copyButton, linkButton, notice, notices } from "./widgets.js";
  * @typedef {(tag: string, name: string, attributes?: object, ...children: Child[]) => VNode} Control
  */
 
-/** @extends {Component<Props, {values: Values, outcome?: Outcome, problem?: Problem, isWaiting?: boolean, typed?: string}>} */
+/** @typedef {{values: Values, outcome?: Outcome, problem?: Problem, isWaiting?: boolean, typed?: string}} ChangeFormState */
+
+/** @extends {Component<Props, ChangeFormState>} */
 export class ChangeForm extends Component {
   componentWillMount() {
     this.setState({ values: this.props.initial });

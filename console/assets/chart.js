@@ -17,7 +17,9 @@ Dygraph.PLUGINS = Dygraph.PLUGINS.filter((plugin) => plugin !== Dygraph.Plugins.
  * @property {"bytes" | "steps"} [scale] bytes have ticks at powers of two, and steps at whole numbers
  */
 
-/** @extends {Component<Props, {pointed?: number}>} */
+/** @typedef {{pointed?: number}} ChartState */
+
+/** @extends {Component<Props, ChartState>} */
 class Chart extends Component {
   /** @type {Dygraph | undefined} */
   graph;

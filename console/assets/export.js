@@ -98,7 +98,10 @@ export function unexaminedWarning(unexamined) {
     : [];
 }
 
-/** @extends {Component<{topic: string, query: Record<string, string>}, {collection?: Collection}>} */
+/** @typedef {{topic: string, query: Record<string, string>}} ExportProps */
+/** @typedef {{collection?: Collection}} ExportState */
+
+/** @extends {Component<ExportProps, ExportState>} */
 export class Export extends Component {
   isGone = false;
 

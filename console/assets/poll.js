@@ -14,9 +14,11 @@ const INTERVAL_MS = 1000;
  * @typedef {Options & {route: keyof Routes, query: Query, view: (data: any, isStale: boolean) => Child}} Props
  */
 
+/** @typedef {{data?: {warnings?: string[]}, received?: number, problem?: Problem}} PollState */
+
 /**
  * One call is in flight at a time, so fast typing in a search field does not pile up work in the console.
- * @extends {Component<Props, {data?: {warnings?: string[]}, received?: number, problem?: Problem}>}
+ * @extends {Component<Props, PollState>}
  */
 class Poll extends Component {
   asked = "";

@@ -60,7 +60,10 @@ function reasons(records) {
   return [...first.values()].slice(0, REASONS_MAX);
 }
 
-/** A value on one line, which unfolds. @extends {Component<{topic: string, one: KafkaRecord}, {isOpen?: boolean}>} */
+/** @typedef {{topic: string, one: KafkaRecord}} FoldProps */
+/** @typedef {{isOpen?: boolean}} FoldState */
+
+/** A value on one line, which unfolds. @extends {Component<FoldProps, FoldState>} */
 class Fold extends Component {
   render() {
     const { topic, one } = this.props;
@@ -95,9 +98,11 @@ function shortFormat(part) {
  * @property {string[]} [warnings]
  */
 
+/** @typedef {{topic: string, query: Record<string, string>}} FeedProps */
+
 /**
  * Reads one page of records, which takes several calls if a filter matches few. In the live view it keeps the newest records.
- * @extends {Component<{topic: string, query: Record<string, string>}, Reading>}
+ * @extends {Component<FeedProps, Reading>}
  */
 class Feed extends Component {
   /** Each start and stop changes this number, which ends the loop that was reading. */
@@ -253,7 +258,9 @@ class Feed extends Component {
   }
 }
 
-/** The form that chooses which records are read. @extends {Component<{topic: string, query: Record<string, string>}, Record<string, string>>} */
+/** @typedef {{topic: string, query: Record<string, string>}} SelectionProps */
+
+/** The form that chooses which records are read. @extends {Component<SelectionProps, Record<string, string>>} */
 class Selection extends Component {
   componentWillMount() {
     this.fill(this.props.query);
