@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(cmake/find_clang.cmake)
 project(millrace VERSION 0.9.2 LANGUAGES C CXX)
 

@@ -40,7 +40,7 @@ help:
 	@echo "make build    binaries in build/release/bin; WERROR=1 turns warnings into errors"
 	@echo "make install  the programs into PREFIX (default /usr/local)"
 	@echo "make bench    our figures beside the Java servers; OPTIONS=--headline runs only the main goals (tests/bench/README.md)"
-	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba, pip),"
+	@echo "make e2e      the operator on a real Kubernetes that is installed and started for it (root, micromamba),"
 	@echo "              once with IPv4 and once with IPv6; IP_FAMILIES=IPv6 and PARTS=\"...\" choose (tests/e2e/README.md)"
 	@echo "make reference regenerate docs/reference from the programs"
 	@echo "make pictures the pictures of the dashboards and of the console in docs/, from clusters that run for four minutes"
@@ -57,13 +57,18 @@ system:
 	@scripts/check_system.sh
 
 packages: system
+	@scripts/toolchain.sh build
 	@scripts/install_packages.sh build run $(if $(CROSS),cross)
 
 test-packages: system
+	@scripts/toolchain.sh build test
 	@scripts/install_packages.sh build run test
+	@scripts/python.sh -c pass
 
 check-packages: system
+	@scripts/toolchain.sh build test check
 	@scripts/install_packages.sh build run test check image release
+	@scripts/python.sh -c pass
 
 build: packages
 	@scripts/build.sh $(PRESET) $(JOBS) binaries
@@ -86,41 +91,42 @@ test: test-packages
 check: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
 	@scripts/with_test_tools.sh scripts/ctest_twice.sh build/$(PRESET) --label-exclude '^(quick|long)$$' --parallel $(TEST_JOBS)
-	@timeout --foreground --verbose 1200 scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS) || { [ $$? = 77 ] && [ "$$CI" != true ]; }
+	@timeout --foreground --verbose 1200 scripts/python.sh scripts/lint.py clang_tidy --changed --build build/$(PRESET) --jobs $(JOBS) || { [ $$? = 77 ] && [ "$$CI" != true ]; }
 
 interop: check-packages
 	@scripts/install_packages.sh interop
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@scripts/with_test_tools.sh scripts/interop.py build/$(PRESET) $(PARTS) --jobs $$((($(TEST_JOBS) + 1) / 2)) $(RESUMING)
+	@scripts/with_test_tools.sh scripts/python.sh scripts/interop.py build/$(PRESET) $(PARTS) --jobs $$((($(TEST_JOBS) + 1) / 2)) $(RESUMING)
 
 proof: check-packages
 	@$(if $(filter soak emulated,$(or $(PARTS),soak)),scripts/install_packages.sh interop cross)
-	@scripts/with_test_tools.sh scripts/proof.py $(PARTS) --jobs $(JOBS) $(RESUMING) $(OPTIONS)
+	@scripts/with_test_tools.sh scripts/python.sh scripts/proof.py $(PARTS) --jobs $(JOBS) $(RESUMING) $(OPTIONS)
 
 lint: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
-	@python3 tests/tidy/tidy.py
-	@scripts/lint.py --build build/$(PRESET) $(if $(filter-out all,$(BASE)),--baseline $(BASE))
+	@scripts/python.sh tests/tidy/tidy.py
+	@scripts/python.sh scripts/lint.py --build build/$(PRESET) $(if $(filter-out all,$(BASE)),--baseline $(BASE))
 
 bench: check-packages
 	@scripts/build.sh $(PRESET) $(JOBS) all
 	@tests/bench/run.sh $(BIN) $(OPTIONS)
 
 e2e: build
+	@scripts/toolchain.sh e2e
 	@scripts/install_packages.sh image e2e
 	@status=0; for family in $(IP_FAMILIES); do \
-	  CLUSTER_IP_FAMILY=$$family PYTHONPATH="$(CURDIR)/tests" tests/e2e/run.py $(if $(PARTS),--parts $(PARTS)) || status=$$?; \
+	  CLUSTER_IP_FAMILY=$$family scripts/python.sh tests/e2e/run.py $(if $(PARTS),--parts $(PARTS)) || status=$$?; \
 	  [ $$status -le 1 ] || break; \
 	done; exit $$status
 
 reference: build
 	@scripts/install_packages.sh test check
-	@PYTHONPATH="$(CURDIR)/tests" scripts/reference.py $(BIN)
+	@scripts/python.sh scripts/reference.py $(BIN)
 
 pictures: build
 	@scripts/install_packages.sh test check pictures
-	@PYTHONPATH="$(CURDIR)/tests" scripts/dashboard_pictures.py $(BIN)
-	@PYTHONPATH="$(CURDIR)/tests" scripts/console_picture.py $(BIN)
+	@scripts/python.sh scripts/dashboard_pictures.py $(BIN)
+	@scripts/python.sh scripts/console_picture.py $(BIN)
 
 dist: build
 	@scripts/dist.sh build/$(RELEASE)/bin
@@ -133,14 +139,15 @@ image: build
 	@scripts/image.sh "" build/$(RELEASE)/bin build/millrace-image$(CROSS:%=-%).tar
 
 release: build
+	@scripts/toolchain.sh release
 	@scripts/install_packages.sh image release
 	@scripts/release.sh build/$(RELEASE)/bin
 
 version: reference
 	@scripts/install_packages.sh release
 	@scripts/render_manifests.sh $(BIN)/millrace-operator
-	@PYTHONPATH="$(CURDIR)/tests" /usr/bin/python3 tests/promises/offered.py $(BIN) --record .
-	@PYTHONPATH="$(CURDIR)/tests" /usr/bin/python3 tests/promises/version.py $(BIN) --record
+	@scripts/python.sh tests/promises/offered.py $(BIN) --record .
+	@scripts/python.sh tests/promises/version.py $(BIN) --record
 
 fmt:
 	@{ scripts/lint.py --list; git diff --name-only --diff-filter=d HEAD; } | grep -E '\.(cc|h)$$' | sort -u | xargs -r clang-format-19 -i

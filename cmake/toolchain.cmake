@@ -3,9 +3,11 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERS
   message(FATAL_ERROR "Millrace needs Clang 19 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
     "${CMAKE_CXX_COMPILER_VERSION}. Run `CC=clang-19 CXX=clang++-19 cmake --fresh` with the same options. ${MILLRACE_CLANG_ADVICE}")
 endif()
+include(standard_library)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are no C++ modules, and the scan would preprocess every file once more.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(MILLRACE_FLAVOUR release CACHE STRING "release, asan, tsan or fuzz")
 option(MILLRACE_WERROR "Treat warnings as errors" OFF)
@@ -90,10 +92,10 @@ set(CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${JEMALLOC} MALLOC_CONF=thp:alway
 
 # For commands that CMake does not compose itself. GNU objcopy reads only programs of this machine's architecture.
 set(MILLRACE_OBJCOPY objcopy)
-set(MILLRACE_TARGET_OPTIONS "")
+set(MILLRACE_TARGET_OPTIONS ${MILLRACE_GCC_OPTION})
 if(CMAKE_CROSSCOMPILING)
   set(MILLRACE_OBJCOPY llvm-objcopy-19)
-  set(MILLRACE_TARGET_OPTIONS --target=${CMAKE_CXX_COMPILER_TARGET} --sysroot=${CMAKE_SYSROOT})
+  list(APPEND MILLRACE_TARGET_OPTIONS --target=${CMAKE_CXX_COMPILER_TARGET} --sysroot=${CMAKE_SYSROOT})
 endif()
 
 # ccache, when present, also across clones in other folders: paths below the checkout are made relative, and precompiled headers

@@ -1,7 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Takes the README's screenshot of the console: three brokers under traffic, shortly after one of them was stopped.
 
-Usage: PYTHONPATH=tests console_picture.py BIN [FILE]; default: docs/console.png. Takes a minute.
+Usage: scripts/python.sh scripts/console_picture.py BIN [FILE]; default: docs/console.png. Takes a minute.
 """
 import contextlib
 import pathlib
@@ -40,7 +40,7 @@ def main(binaries: pathlib.Path, file: pathlib.Path) -> None:
 
         for topic, (_, rate, second) in TRAFFIC.items():
             wait_until(second)
-            command = [binaries / "kafka-producer-perf-test.sh", "--bootstrap-server", cluster.addresses, "--topic", topic,
+            command = [f"{binaries}/kafka-producer-perf-test.sh", "--bootstrap-server", cluster.addresses, "--topic", topic,
                        "--record-size", "300", "--throughput", str(rate), "--num-records", "1000000"]
             producer = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
             stack.callback(producer.kill)

@@ -17,7 +17,7 @@ echo "The slowest tests:"
 sed -n 's/.*<testcase name="\([^"]*\)".* time="\([^"]*\)".*/\2 \1/p' "$results" | sort -gr | awk 'NR <= 10 { printf "%7.0f s  %s\n", $1, $2 }'
 passed=$(ended run)
 skipped=$(ended notrun)
-timed_out=$(PYTHONPATH=$(dirname "$0")/../tests "$(dirname "$0")/foreign_timeouts.py" "$results")
+timed_out=$("$(dirname "$0")/python.sh" "$(dirname "$0")/foreign_timeouts.py" "$results")
 first_failures=()
 [ ! -f "$failures" ] || mapfile -t first_failures < <(sed 's/^[0-9]*://' "$failures" | sort)
 

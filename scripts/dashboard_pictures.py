@@ -1,8 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Draws a picture of each dashboard. Layout, titles, units, colours of numbers and expressions come from the dashboard's file; the data
 comes from Prometheus, which scrapes the quickstart's cluster while it has traffic and a few mishaps. Grafana takes no part.
 
-Usage: PYTHONPATH=tests dashboard_pictures.py BIN [FOLDER]; default: docs/kubernetes/pictures. Takes three minutes.
+Usage: scripts/python.sh scripts/dashboard_pictures.py BIN [FOLDER]; default: docs/kubernetes/pictures. Takes three minutes.
 """
 import contextlib
 import json

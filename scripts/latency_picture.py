@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Draws produce latency against the rate of messages, from the rows at a fixed rate in a file of `tests/bench/run.sh --json`.
 
 It needs Matplotlib, which `scripts/install_packages.sh pictures` installs.
@@ -10,8 +10,8 @@ import pathlib
 import statistics
 import sys
 
-import matplotlib  # type: ignore[import]
-from matplotlib.figure import Figure  # type: ignore[import]
+import matplotlib
+from matplotlib.figure import Figure
 
 OFFERED, ACHIEVED = "offered msg/s", "msg/s"
 PERCENTILES = ("p50", "p99", "p99.9")

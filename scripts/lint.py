@@ -21,6 +21,7 @@ import tempfile
 BASELINE = "0343848"
 SCRIPTS = pathlib.Path(__file__).resolve().parent
 SKIPPED = 77
+PYTHON_TOOL = (str(SCRIPTS / "python.sh"), "-m")
 CLANG_TIDY = "clang-tidy-22"  # Unlike version 19 it skips the system headers, which saves three quarters of the time.
 
 
@@ -83,7 +84,8 @@ def compilations(checkout: Checkout) -> dict[pathlib.Path, Compilation]:
     found = {}
     for entry in json.loads((checkout.build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
-        flags = tuple(word for word in words if word.startswith(("-D", "-I", "-isystem", "-std=", "-O", "-march=", "-fPIC", "-fsanitize")))
+        prefixes = ("-D", "-I", "-isystem", "-std=", "-O", "-march=", "-fPIC", "-fsanitize", "--gcc-install-dir=")
+        flags = tuple(word for word in words if word.startswith(prefixes))
         precompiled = words[words.index("-include-pch") + 1] if "-include-pch" in words else ""
         unit = pathlib.Path(entry["file"])
         included = re.findall(r'"(.+)"', unit.read_text()) if unit.parent.name == "unity" else []
@@ -162,8 +164,7 @@ def clang_tidy(checkout: Checkout) -> bool:
 
 
 def ruff(checkout: Checkout) -> bool:
-    tools = subprocess.run([SCRIPTS / "lint_tools.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-    return checkout.run([f"{tools}/ruff", "check", "--quiet", "--no-cache", "--config", str(SCRIPTS.parent / "ruff.toml")],
+    return checkout.run([*PYTHON_TOOL, "ruff", "check", "--quiet", "--no-cache", "--config", str(SCRIPTS.parent / "ruff.toml")],
                         checkout.files(".py"))
 
 
@@ -176,7 +177,7 @@ def shellcheck(checkout: Checkout) -> bool:
 
 def mypy(checkout: Checkout) -> bool:
     """Tests need no annotations. Old modules that a new file imports are not checked."""
-    command = ["/usr/bin/mypy", "--strict", "--follow-imports=silent", "--allow-untyped-calls", "--cache-dir", os.devnull]
+    command = [*PYTHON_TOOL, "mypy", "--strict", "--follow-imports=silent", "--allow-untyped-calls", "--cache-dir", os.devnull]
     os.environ["MYPYPATH"] = str(checkout.root / "tests")  # Scripts import the package harness.
     return checkout.run(command, [name for name in checkout.files(".py") if not name.startswith("tests/")])
 

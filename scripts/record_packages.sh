@@ -17,7 +17,11 @@ owners() {
 owners "$@" | while read -r package; do
   gzip -9nc "$sysroot/usr/share/doc/$package/copyright" >"$tree/share/licenses/$package.gz"
 done
-mapfile -t shipped < <(basename -s .gz "$tree"/share/licenses/*.gz)
+# Debian's file has the GCC Runtime Library Exception, which is the same for every version.
+gzip -9nc "$sysroot/usr/share/doc/libstdc++6/copyright" >"$tree/share/licenses/gcc.gz"
+gcc=$(readelf --string-dump=.comment "$tree/lib/libgcc_s.so.1" | awk '/GCC: / { print $NF; exit }')
+[ -n "$gcc" ] || gcc=$("$(command -v g++-16 || echo g++)" -dumpfullversion)
+mapfile -t shipped < <(basename -s .gz "$tree"/share/licenses/*.gz | grep -vx gcc)
 # Libraries of headers alone are compiled into the programs.
 compiled_in=$(owners /usr/include/{nlohmann/json.hpp,CLI/CLI.hpp,boost/version.hpp})
 
@@ -26,15 +30,14 @@ distro=$(. /etc/os-release && echo "$ID-$VERSION_ID")
 {
   printf '{"bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1,\n'
   printf '"metadata": {"component": {"type": "application", "name": "millrace", "version": "%s"}},\n"components": [' "$("$(dirname "$0")/version.sh")"
-  comma=
+  printf '\n{"type": "library", "name": "gcc", "version": "%s", "purl": "pkg:generic/gcc@%s"}' "$gcc" "$gcc"
   # shellcheck disable=SC2016,SC2086
   target_dpkg -W -f '${Package} ${Version} ${Architecture} ${source:Package}\n' "${shipped[@]}" $compiled_in | sort -u |
     while read -r name version arch source; do
       [ "$arch" = all ] || [ "$arch" = "$target_arch" ] || continue
       # Advisories name the source package; scanners read it from "upstream".
       purl="pkg:deb/${distro%%-*}/$name@${version//:/%3A}?arch=$arch&distro=$distro&upstream=$source"
-      printf '%s\n{"type": "library", "name": "%s", "version": "%s", "purl": "%s"}' "$comma" "$name" "$version" "${purl//+/%2B}"
-      comma=,
+      printf ',\n{"type": "library", "name": "%s", "version": "%s", "purl": "%s"}' "$name" "$version" "${purl//+/%2B}"
     done
   printf '\n]}\n'
 } >"$tree/share/millrace/sbom.cdx.json"

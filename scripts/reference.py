@@ -1,8 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Rewrites the generated regions of the pages in docs/reference, and checks that the hand-written tables are complete.
 
 A region lies between the lines <!-- generated: NAME --> and <!-- end generated -->. All other text is written by hand.
-Run this script with `make reference`, which builds the programs and puts tests/ into PYTHONPATH.
+Run this script with `make reference`, which builds the programs and provides the Python packages.
 """
 import argparse
 import difflib

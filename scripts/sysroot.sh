@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Prints a directory that holds Debian's libraries and headers for another architecture. The first call downloads the packages and unpacks
-# them into ${MILLRACE_CACHE:-$HOME/.cache/millrace}. It installs nothing and does not need root. To get newer packages, delete the directory.
+# Prints a directory that holds Debian's libraries and GCC's C++ library for another architecture. The first call unpacks the packages
+# into ${MILLRACE_CACHE:-$HOME/.cache/millrace}. It needs micromamba, but not root. To get newer packages, delete the directory.
 # Usage: scripts/sysroot.sh amd64|arm64
 set -euo pipefail
 scripts=$(dirname "$0")
 arch=${1:-}
 [[ $arch == amd64 || $arch == arm64 ]] || { echo "usage: scripts/sysroot.sh amd64|arm64" >&2; exit 2; }
 sysroot=${MILLRACE_CACHE:-$HOME/.cache/millrace}/sysroot-$arch
+gcc=16
 database=$sysroot/var/lib/dpkg
 mapfile -t packages < <("$scripts/install_packages.sh" --list build | grep -e '-dev$'; "$scripts/install_packages.sh" --list image sysroot)
 
@@ -39,10 +40,20 @@ unpack() {
   printf 'Status: install ok unpacked\n\n' >>"$database/status"
 }
 
+# Debian has no GCC 16. The programs load the runtime of conda-forge's instead of Debian's.
+add_gcc() {
+  local machine=${arch/arm64/aarch64}
+  local platform=linux-${machine/amd64/64}
+  command -v micromamba >/dev/null || { echo "sysroot.sh: GCC's library for $arch comes from conda-forge. Install micromamba." >&2; exit 3; }
+  micromamba create --yes --quiet --prefix "$sysroot/opt/gcc" --channel conda-forge --override-channels --platform "$platform" --no-deps \
+    {libstdcxx,libgcc}{,-devel_"$platform"}="$gcc" >&2
+  ln -sfr "$sysroot"/opt/gcc/lib/{libstdc++.so.6,libgcc_s.so.1} "$sysroot/usr/lib/${machine/amd64/x86_64}-linux-gnu/"
+}
+
 mkdir -p "$(dirname "$sysroot")"
 exec 8>"$sysroot.lock"
 flock 8
-if ! grep -qsxF "${packages[*]}" "$sysroot/.complete"; then
+if ! grep -qsxF "$gcc ${packages[*]}" "$sysroot/.complete"; then
   echo "Downloading Debian's libraries for $arch into $sysroot" >&2
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
@@ -58,6 +69,7 @@ if ! grep -qsxF "${packages[*]}" "$sysroot/.complete"; then
   find "$sysroot" -type l -lname '/*' | while read -r link; do
     ln -sfnr "$sysroot$(readlink "$link")" "$link"
   done
-  echo "${packages[*]}" >"$sysroot/.complete"
+  add_gcc
+  echo "$gcc ${packages[*]}" >"$sysroot/.complete"
 fi
 echo "$sysroot"

@@ -5,6 +5,7 @@ sysroot_script=$(realpath "$(dirname "${BASH_SOURCE[0]}")/sysroot.sh")
 # use_target PROGRAM reads the program's architecture from its ELF header, and sets these variables:
 #   target_arch     Debian's name for it: amd64 or arm64
 #   target_machine  the kernel's name for it: x86_64 or aarch64
+#   target_strip    the program that strips its files
 #   sysroot         the directory with the target's libraries; empty if they are this machine's own
 use_target() {
   case $(od -An -tu2 -j18 -N2 "$1" | tr -d ' ') in
@@ -12,8 +13,8 @@ use_target() {
     183) target_arch=arm64 target_machine=aarch64 target_loader=/lib/ld-linux-aarch64.so.1 ;;
     *) echo "$(basename "$0"): $1 is not a program for amd64 or arm64. Run 'make build' first." >&2; exit 1 ;;
   esac
-  sysroot=
-  [ "$target_arch" = "$(dpkg --print-architecture)" ] || sysroot=$("$sysroot_script" "$target_arch")
+  sysroot='' target_strip=strip
+  [ "$target_arch" = "$(dpkg --print-architecture)" ] || target_strip=llvm-strip-19 sysroot=$("$sysroot_script" "$target_arch")
 }
 
 # on_target PROGRAM ARGUMENT… runs a program of the target, under the emulator if necessary.

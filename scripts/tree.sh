@@ -20,6 +20,9 @@ find "$bin" -maxdepth 1 -type l -printf '%f\n' | while read -r name; do ln -s mi
 loaded=$(libraries_of "${programs[@]/#/$bin/}")
 mapfile -t libraries < <(grep -vE '/(ld-linux[^/]*|lib(c|m|dl|rt|pthread|resolv|anl|util))\.so' <<<"$loaded")
 cp -L "${libraries[@]/#/$sysroot}" "$tree/lib/"
+# GCC's two libraries are not Debian's, and may come with 20 MB of debug information.
+"$target_strip" --strip-unneeded "$tree"/lib/lib{stdc++,gcc_s}.so.*
+mapfile -t libraries < <(printf '%s\n' "${libraries[@]}" | grep -vE '/lib(stdc\+\+|gcc_s)\.so')
 # The console's page has two libraries, which are embedded in the program. libprotobuf is linked statically.
 scripts/record_packages.sh "$tree" "${libraries[@]}" /usr/share/nodejs/preact/src/preact.js /usr/share/javascript/dygraphs/dygraph.min.js \
   /usr/include/google/protobuf/descriptor.h

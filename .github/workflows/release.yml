@@ -21,7 +21,7 @@ jobs:
       options: --init
     steps:
       - name: Install git and make
-        run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
+        run: apt-get update && apt-get install --yes --no-install-recommends bzip2 ca-certificates git make
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
@@ -34,6 +34,11 @@ jobs:
             exit 1
           fi
           echo "version=$version" >>"$GITHUB_OUTPUT"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: scripts/toolchain.sh --install build test
       - run: make test
       - name: Write the files of the release
         env:

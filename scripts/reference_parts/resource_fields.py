@@ -4,7 +4,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import Any
 
-import yaml  # type: ignore[import]
+import yaml  # type: ignore[import-untyped]
 
 from reference_parts.inputs import output_of
 from reference_parts.markdown_text import code, escape, prose, table

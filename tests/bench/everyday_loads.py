@@ -10,8 +10,8 @@ import struct
 import subprocess
 import time
 
-from kafka.protocol.admin import AlterConfigsRequest
-from kafka.protocol.commit import GroupCoordinatorRequest
+from kafka.protocol.old.admin import AlterConfigsRequest
+from kafka.protocol.old.find_coordinator import FindCoordinatorRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from broker_cluster import SPREAD, TIED, WIDTH
@@ -196,7 +196,7 @@ def offset_commits(bed, rate=0):
     def stream_of(group):
         offsets = array([string(topic) + array([struct.pack(">iq", 0, 1) + string("")])])
         request = frame(OFFSET_COMMIT, 2, string(group) + struct.pack(">i", -1) + string("") + struct.pack(">q", -1) + offsets)
-        found = connection.send(GroupCoordinatorRequest[0](group))()
+        found = connection.send(FindCoordinatorRequest[0](group))()
         return found.error_code == 0 and ask(found.port, request).first_error(">ih") == 0 and (found.port, [request])
 
     with Connection(bed.first.port) as connection:

@@ -10,9 +10,9 @@ import socket
 import struct
 import time
 
-from kafka.protocol.admin import CreateTopicsRequest, DeleteTopicsRequest
-from kafka.protocol.commit import GroupCoordinatorRequest
-from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
+from kafka.protocol.old.admin import CreateTopicsRequest, DeleteTopicsRequest
+from kafka.protocol.old.find_coordinator import FindCoordinatorRequest
+from kafka.protocol.old.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from harness.waiting import eventually
@@ -254,7 +254,7 @@ class Group:
 
     def __init__(self, stack, port, size):
         first = stack.enter_context(Connection(port))
-        find = GroupCoordinatorRequest[0](self.NAME)
+        find = FindCoordinatorRequest[0](self.NAME)
         eventually(lambda: first.send(find)().error_code == 0, SECONDS, 0.005,
                    what="the group has a coordinator", error=RuntimeError, ignore=ConnectionError)
         port = first.send(find)().port

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The console on a cluster of 10,000 topics and 1,000 groups, with a znode of 100,000 children.
 
 Every page must be there within 1 s, and the console must stay below 64 MiB. The test of large records and of a fast live view runs

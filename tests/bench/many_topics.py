@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the events of a cluster cost with 2,000 and with 20,000 topics of one partition and two replicas.
 
 Ten times the topics may take 15 times as long, no broker may leave a client unanswered for more than 100 ms, and no session may be
@@ -39,7 +39,7 @@ class Cost:
     longest_turn: float = 0
 
 
-def ping(port: int, longest: "Synchronized[float]") -> None:
+def ping(port: int, longest: Synchronized[float]) -> None:
     """A request waits for the turn of the loop that is under way, so the longest wait is an upper bound of the longest turn."""
     with contextlib.suppress(OSError), Wire(port) as wire:
         while True:

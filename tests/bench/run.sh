@@ -4,5 +4,4 @@ set -euo pipefail
 tests=$(cd "$(dirname "$0")/.." && pwd)
 bin=$(cd "$tests/.." && cd "${1:?usage: run.sh BIN_DIRECTORY [OPTION...]}" && pwd)
 shift
-# The system's Python is the one that has Debian's kafka-python.
-PYTHONPATH=$tests exec /usr/bin/python3 "$tests/bench/run.py" --bin "$bin" "$@"
+exec "$tests/../scripts/python.sh" "$tests/bench/run.py" --bin "$bin" "$@"

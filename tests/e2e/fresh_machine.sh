@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the two commands of the README on a machine that has nothing but Debian's base packages, make and sudo: a chroot made for it,
-# with this checkout's HEAD. With both targets it then installs in all three ways. Needs root.
+# Runs the two commands of the README on a machine that has nothing but Debian's base packages, make, sudo and the tools of
+# scripts/toolchain.sh: a chroot with this checkout's HEAD. With both targets it then installs in all three ways. Needs root and micromamba.
 # Usage: fresh_machine.sh [12 | 13] [TARGET…] (default: 12 run test)
 #   FRESH_SOURCE  clone (a shallow one) or archive (without .git); the default is clone for Debian 12, and archive for 13
 #   FRESH_USER    root, or the name of a user with sudo; the default is root for Debian 12, and newcomer for 13
@@ -79,8 +79,10 @@ chroot "$root" chown -R "$user:" "$home"
 # With CI=true a skipped test fails.
 inside() {
   chroot --userspec="$user:$user" "$root" /usr/bin/env -i -C "$home" HOME="$home" TERM=dumb CI=true WERROR="${WERROR:-}" \
-    PATH="$([ "$user" != root ] || echo /usr/sbin:)/usr/bin" "$@" </dev/null
+    PATH="/usr/local/bin:$([ "$user" != root ] || echo /usr/sbin:)/usr/bin" "$@" </dev/null
 }
+cp "$(command -v micromamba)" "$root/usr/local/bin/"
+inside sudo millrace/scripts/toolchain.sh --install build test
 product_objects() {
   (cd "$checkout/build/release" && find lib coordinator broker operator registry console cli -name '*.o' -printf '%p %T@\n' | sort)
 }
@@ -95,7 +97,7 @@ done
 
 again=$(comm -23 "$dir/run.objects" "$dir/test.objects")
 [ -z "$again" ] || { echo "fresh_machine.sh: make test compiled these files of the product again: $again" >&2; exit 1; }
-for program in java mvn chromium npm pip; do
+for program in java mvn chromium npm; do
   [ ! -e "$root/usr/bin/$program" ] && [ ! -L "$root/usr/bin/$program" ] || { echo "fresh_machine.sh: $program was installed" >&2; exit 1; }
 done
 

@@ -2,7 +2,7 @@
 tests/e2e/previous keeps of it: its packaged chart, and the objects that its operator made of production.yaml. They are put back with no
 operator running, and the pods run today's servers. Then today's chart and operator take over, and may restart nobody.
 
-`PYTHONPATH=tests python3 tests/e2e/previous_release.py CHECKOUT`, after `run.py setup`, records the release that is built in that checkout.
+`scripts/python.sh tests/e2e/previous_release.py CHECKOUT`, after `run.py setup`, records the release that is built in that checkout.
 """
 import functools
 import json

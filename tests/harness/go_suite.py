@@ -32,7 +32,7 @@ class GoSuite:
         if go is None:
             print("skipped: Go is not installed")
             return None
-        (folder / "go.mod").write_text(f"module check\n\ngo 1.21\n\nrequire {module} {version}\n")
+        (folder / "go.mod").write_text(f"module check\n\ngo 1.27\n\nrequire {module} {version}\n")
         if corrections:
             correct_module(go, folder, module, corrections)
         subprocess.run([go, "test", "-c", "-trimpath", "-vet=off", "-o", "tests", module + package], cwd=folder, check=True,

@@ -8,7 +8,7 @@ from harness.zk_servers import SKIPPED
 try:
     from kazoo.client import KazooClient, KazooState
 except ImportError:
-    print("skipped: python3-kazoo is not installed")
+    print("skipped: kazoo is not installed; use scripts/python.sh")
     sys.exit(SKIPPED)
 
 logging.disable(logging.CRITICAL)

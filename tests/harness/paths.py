@@ -6,3 +6,4 @@ TESTS = HARNESS.parent
 ROOT = TESTS.parent
 SUPPORT = TESTS / "support"
 CLIENT_SOURCES = SUPPORT / "clients"
+OLD_KAFKA_PYTHON = "/usr/bin/python3"  # Debian's Python, with kafka-python 2.0, which does not run on Python 3.12 or later

@@ -21,7 +21,7 @@ LIMITS = "initLimit=20\nsyncLimit=10\n"
 
 def write_script(path, command, first=":"):
     """A program that runs this one with the command and its own words. first is a line of shell before that."""
-    words = shlex.join(map(str, ["/usr/bin/env", f"PYTHONPATH={TESTS}", "/usr/bin/python3", pathlib.Path(__file__).resolve(), *command]))
+    words = shlex.join(map(str, ["/usr/bin/env", f"PYTHONPATH={TESTS}", sys.executable, pathlib.Path(__file__).resolve(), *command]))
     path.write_text(f'#!/bin/sh\n{first}\nexec {words} "$@"\n')
     path.chmod(0o755)
     return path

@@ -44,15 +44,15 @@ millrace_main_world(ensembles 6 25 70 --ensemble)
 millrace_main_world(replicas 5 15 40 --brokers 3 --replicas 3 --expect-replays)
 millrace_main_world(transactions 4 15 40 --transactions)
 add_test(NAME sim/regressions COMMAND sim_test --regressions)
-add_test(NAME sim/determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4)
+add_test(NAME sim/determinism COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4)
 add_test(NAME sim/negative_control COMMAND sim_test --lying-disks --seeds 20)
 add_test(NAME sim/ensembles_determinism
-         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4 --ensemble)
+         COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 4 --ensemble)
 add_test(NAME sim/ensembles_joiner_ahead COMMAND sim_test --ensemble --seed 566384367410)
 add_test(NAME sim/ensembles_negative_control COMMAND sim_test --ensemble --lying-disks --seeds 20)
 add_test(NAME sim/transactions_determinism
-         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 2 --transactions)
-add_test(NAME sim/mutants_fit COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py --check)
+         COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 1 2 --transactions)
+add_test(NAME sim/mutants_fit COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py --check)
 # A few seeds of a world. make proof runs new seeds in every test that has the label world.
 function(millrace_short_world name seeds)
   add_test(NAME sim/${name} COMMAND sim_test ${ARGN} --repeated 0 --first 1 --seeds ${seeds})
@@ -118,7 +118,7 @@ endforeach()
 # Accidents of a whole cluster and its bucket. The part buckets of make proof runs 500 new seeds.
 millrace_short_world(bucket_accidents 4 --backup accidents)
 add_test(NAME sim/bucket_accidents_determinism
-         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
+         COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 --backup accidents)
 # In this seed the only cut after a conflict is taken before the leader epochs are raised.
 add_test(NAME sim/backup_cut_before_raise COMMAND sim_test --backup clone --seed 796726934510)
 # In this seed a new leader has copied a compacted log, and so has a later start for the epoch of the last upload.
@@ -148,7 +148,7 @@ add_test(NAME sim/estate_negative_control COMMAND sim_test --estate unannounced-
 add_test(NAME sim/estate_replaced_source_long COMMAND sim_test ${estate} --seed 663000006)
 # In this seed such a link is refused its promotion, because a topic here has the name of one at the source.
 add_test(NAME sim/estate_refused_promotion_long COMMAND sim_test ${estate} --seed 907030493)
-add_test(NAME sim/estate_determinism COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 ${estate})
+add_test(NAME sim/estate_determinism COMMAND ${TEST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/determinism.py $<TARGET_FILE:sim_test> 5 2 ${estate})
 add_test(NAME sim/estate_marks_long COMMAND sim_test ${estate} --expect-marks --first 1001 --seeds 500)
 set_tests_properties(sim/estate_marks_long PROPERTIES TIMEOUT 3600)
 # The schema registry. The long test has 1,000 failovers of its writer.

@@ -1,15 +1,19 @@
 #!/usr/bin/env bash
-# client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb: prints the folder to import this client from. Fetched from PyPI or npm on the first
+# client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb|gssapi: prints the folder to import this client from. Fetched from PyPI or npm on the first
 # call and kept in ${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients. Exit 77 (skipped) when it cannot be had.
 set -euo pipefail
 
-client=${1:?usage: client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb}
-folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/$client
+client=${1:?usage: client_packages.sh confluent-kafka|serializers|serializers-js|kafkajs|chdb|gssapi}
+root=$(dirname "$0")/../..
+# Other versions of Python or of the clients get another directory.
+folder=${MILLRACE_CACHE:-$HOME/.cache/millrace}/clients/$client-$(cat "$0" "$root/.python-version" | sha256sum | cut -c1-12)
+pip=("$root/scripts/python.sh" -m pip install --quiet --disable-pip-version-check)
 case $client in
-  confluent-kafka) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --target "$folder" confluent-kafka==2.6.1) ;;
-  serializers) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$folder" 'confluent-kafka[avro,json,protobuf]==2.16.0') ;;
+  confluent-kafka) install=("${pip[@]}" --target "$folder" confluent-kafka==2.16.2) ;;
+  serializers) install=("${pip[@]}" --no-compile --target "$folder" 'confluent-kafka[avro,json,protobuf]==2.16.2') ;;
   serializers-js) install=(npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" @confluentinc/schemaregistry@1.10.1); modules=/node_modules ;;
-  chdb) install=(/usr/bin/python3 -m pip install --quiet --disable-pip-version-check --no-deps --no-compile --target "$folder" chdb-core==26.11.1) ;;
+  chdb) install=("${pip[@]}" --no-deps --no-compile --target "$folder" chdb-core==26.12.0) ;;
+  gssapi) install=("${pip[@]}" --target "$folder" gssapi==1.12.0) ;;
   kafkajs) install=(npm install --silent --no-audit --no-fund --prefix "$folder" kafkajs@2.2.4); modules=/node_modules ;;
   *) echo "client_packages.sh: no client named $client" >&2; exit 2 ;;
 esac

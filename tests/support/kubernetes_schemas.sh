@@ -11,13 +11,14 @@ schemas=${MILLRACE_CACHE:-$HOME/.cache/millrace}/schemas-$(sha256sum <"$0" | cut
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-pip=(/usr/bin/python3 -m pip --quiet --disable-pip-version-check)
+python=$(dirname "$0")/../../scripts/python.sh
+pip=("$python" -m pip --quiet --disable-pip-version-check)
 { "${pip[@]}" download --no-deps --dest "$work" "$kubernetes" && "${pip[@]}" install --no-compile --target "$work" "${prometheus[@]}"; } >&2 || {
   echo "kubernetes_schemas.sh: $kubernetes or ${prometheus[*]} could not be fetched from PyPI" >&2
   exit 77
 }
 mkdir -p "$schemas"
-PYTHONPATH=$work /usr/bin/python3 -B - "$work"/*.whl "$schemas" <<'PY'
+PYTHONPATH=$work "$python" -B - "$work"/*.whl "$schemas" <<'PY'
 import json, pathlib, sys, zipfile
 from cloudcoil.models.prometheus_operator.v1 import PodMonitor, PrometheusRule
 from pydantic.json_schema import models_json_schema

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """scripts/install_packages.sh upgrades the C headers before the first build, so that `make test` need not compile the product again.
-Stand-ins for dpkg-query and apt-get play a machine whose Node.js comes from another source and provides npm.
-Its sources lack Boost 1.81 and OpenJDK 17, for which there are alternatives, and a font, for which there is none."""
+Stand-ins for dpkg-query and apt-get play a machine whose browser comes from another source and provides chromium-driver.
+Its sources lack Boost 1.81 and linux-perf, for which there are alternatives, and a font, for which there is none."""
 import os
 import pathlib
 import subprocess
@@ -10,23 +10,23 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = {
-    "dpkg-query": "echo 'installed nodejs, npm'; echo 'installed cmake, '; echo 'config-files ccache, '",
+    "dpkg-query": "echo 'installed browser, chromium-driver'; echo 'installed make, '; echo 'config-files ccache, '",
     "apt-cache": """for name in "${@:2}"; do
                       case $name in
                         libboost1.81-dev | fonts-inter) ;;
-                        openjdk-17-*) echo "$name:"; echo '  Candidate: (none)' ;;
+                        linux-perf) echo "$name:"; echo '  Candidate: (none)' ;;
                         *) echo "$name:"; echo '  Candidate: 1' ;;
                       esac
                     done""",
-    "apt-get": """[[ " $* " != *" npm "* ]] || { echo 'nodejs : Conflicts: npm'; exit 100; }
+    "apt-get": """[[ " $* " != *" chromium-driver "* ]] || { echo 'browser : Conflicts: chromium-driver'; exit 100; }
                   [[ " $* " != *" libclang-rt-19-dev "* ]] || echo 'Inst libc6-dev [2.36-9] (2.36-10 Debian)'
                   echo 'Inst libfuse3-dev (3.14.0-4 Debian)'""",
 }
 # For the sections: the packages that the plan must have, and those that it must not have.
 EXPECTED = {
-    "build run": ({"clang-19", "ccache", "libc6-dev", "libboost1.83-dev"}, {"cmake", "libfuse3-dev", "chromium", "libboost1.81-dev"}),
-    "test": ({"catch2"}, {"chromium", "maven", "openjdk-21-jdk-headless", "clang-tidy-22", "python3-pip"}),
-    "check": ({"chromium", "openjdk-21-jdk-headless"}, {"npm", "libc6-dev", "openjdk-17-jdk-headless"}),
+    "build run": ({"clang-19", "ccache", "libc6-dev", "libboost1.83-dev"}, {"make", "libfuse3-dev", "chromium", "libboost1.81-dev"}),
+    "test": ({"catch2"}, {"chromium", "linux-tools-generic", "clang-tidy-22"}),
+    "check": ({"chromium", "linux-tools-generic"}, {"chromium-driver", "libc6-dev", "linux-perf"}),
 }
 
 

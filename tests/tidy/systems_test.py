@@ -65,6 +65,28 @@ class Systems(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("Millrace needs Clang 19", done.stdout)
 
+    def with_stand_ins(self, **outputs):
+        """Returns a PATH in which these programs only print a text."""
+        for name, text in outputs.items():
+            (self.folder / name).write_text(f"#!/bin/sh\necho '{text}'\n")
+            (self.folder / name).chmod(0o755)
+        return f"{self.folder}:{os.environ['PATH']}"
+
+    def test_cmake_refuses_an_older_gcc(self):
+        done = run("cmake", "-S", ROOT, "-B", self.folder / "build", PATH=self.with_stand_ins(**{"g++-16": "12.2.0"}))
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("Millrace needs GCC 16", done.stdout)
+
+    def test_old_tools_are_named_if_the_section_needs_them(self):
+        path = self.with_stand_ins(cmake="cmake version 4.10.0", mvn="Apache Maven 3.9.11", javac="javac 25.0.1", go="go version go1.9")
+        done = run(ROOT / "scripts/toolchain.sh", "build", PATH=path)
+        self.assertEqual((done.returncode, done.stdout), (0, ""))
+        done = run(ROOT / "scripts/toolchain.sh", "build", "check", PATH=path)
+        self.assertEqual(done.returncode, 3)
+        self.assertIn("  Maven 3.10 (found: 3.9.11)\n", done.stdout)
+        self.assertIn("  Go 1.27 (found: 1.9)\n", done.stdout)
+        self.assertNotRegex(done.stdout, "CMake|Java")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -9,7 +9,7 @@ VALUE = {"price": {"cents": 250}}
 
 
 def prefer_packages(folder):
-    """The client needs newer packages than those of the system, so the script starts again with the client's own in front."""
+    """Starts the script again with the packages of this directory in front of the others."""
     if folder not in (path := os.environ["PYTHONPATH"]).split(":"):
         os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "PYTHONPATH": f"{folder}:{path}"})
 

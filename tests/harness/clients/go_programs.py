@@ -17,7 +17,7 @@ def go_program(name, *modules):
     if go is None:
         return None
     files = {"main.go": (CLIENT_SOURCES / f"{name}.go").read_text(),
-             "go.mod": "module check\n\ngo 1.24\n\n" + "".join(f"require {module}\n" for module in modules)}
+             "go.mod": "module check\n\ngo 1.27\n\n" + "".join(f"require {module}\n" for module in modules)}
     program = CACHE / f"{name}-{hashlib.sha256(repr(files).encode()).hexdigest()[:12]}"
     if not program.exists():
         CACHE.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An idempotent producer that writes to all partitions in each request, as the Java producer does. librdkafka sends one partition in a
 request and at most five requests at a time, so it never makes many logs of a broker wait for a sync together.
 

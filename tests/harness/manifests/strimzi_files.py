@@ -2,7 +2,7 @@
 
 To check every YAML and JSON file below a directory, on the cluster of $KUBECONFIG with our CRDs installed:
 
-    PYTHONPATH=tests python3 -m harness.manifests.strimzi_files build/release/bin DIRECTORY
+    scripts/python.sh -m harness.manifests.strimzi_files build/release/bin DIRECTORY
 
 Nothing is created there, because kubectl makes a dry run.
 """

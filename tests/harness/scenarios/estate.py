@@ -15,6 +15,7 @@ from harness.clients.confluent_serdes import serdes
 from harness.clients.link_readers import Program, compiled
 from harness.free_port import free_port
 from harness.kafka_servers import kafka_logging
+from harness.paths import OLD_KAFKA_PYTHON
 from harness.sasl_cluster import jaas
 from harness.servers.registry_process import PLAIN
 from harness.servers.sites import SMALL_JVM
@@ -65,7 +66,7 @@ class Consumers:
 
     def __init__(self, name, *command):
         self.name, self.topic = name, f"shop.clicks.{name}"
-        self.command = command or (sys.executable, counted_reader.__file__, name)
+        self.command = command or (OLD_KAFKA_PYTHON if name == "kafka-python" else sys.executable, counted_reader.__file__, name)
         self.values, self.received = [f"click-{number}" for number in range(30)], {"behind": [], "idle": []}
 
     def read_to(self, door, **ends):

@@ -12,5 +12,5 @@ def unpack_with_kerberos(binaries, folder):
     subprocess.run([ROOT / "scripts/image.sh", "test/millrace:1", binaries, folder / "image.tar"],
                    env={**os.environ, "KERBEROS": "1"}, check=True)
     with tarfile.open(folder / "image.tar") as image, tarfile.open(fileobj=image.extractfile("layer.tar")) as layer:
-        layer.extractall(folder / "root", numeric_owner=True)
+        layer.extractall(folder / "root", numeric_owner=True, filter="fully_trusted")
     return folder / "root"

@@ -60,7 +60,7 @@ class ConsoleIncident(Incident):
                   r'made .*"payments", partition 0, offset 10', r'made .*"etl<U\+0015>touch pasted\\n".*from 10 to 11',
                   r'login refused for user "eve\\n" at 127.0.0.1']
         self.checks.check("each change and each refused login has one line",
-                          len(lines) == len(wanted) and all(map(re.search, wanted, lines)), lines)
+                          len(lines) == len(wanted) and all(map(re.search, wanted, lines, strict=True)), lines)
         self.checks.check("the log has no secret", SECRET not in self.log.read_text())
 
     def outage(self):

@@ -27,7 +27,7 @@ try:
     from kazoo.handlers.threading import KazooTimeoutError
     from kazoo.protocol.states import EventType
 except ImportError:
-    print("skipped: python3-kazoo is not installed")
+    print("skipped: kazoo is not installed; use scripts/python.sh")
     sys.exit(77)
 
 logging.disable(logging.CRITICAL)

@@ -2,8 +2,7 @@
 """kazoo's own test suite, which starts a ZooKeeper server by itself with `java … QuorumPeerMain zoo.cfg`, on millrace-coordinator: a
 program called java, first in PATH, passes the configuration and the -D options on.
 
-Usage: coordinator_kazoo_suite.py BINARY. Needs kazoo with its tests, pytest and mock for /usr/bin/python3 (Debian: python3-kazoo,
-python3-pytest, python3-mock); exit 77 (skipped) without them.
+Usage: coordinator_kazoo_suite.py BINARY.
 """
 import os
 import pathlib
@@ -18,10 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.foreign_timeout import ForeignTimeout
 from harness.free_port import free_block
 
-SKIPPED = 77
 SECONDS = 240
 HANGS_IN_TEST_LOCK = object()  # in place of an exit code
-PYTHON = "/usr/bin/python3"
 SERVERS = 3  # the suite gives each ten ports in a row
 
 # One process for each line, at the same time; the suite mostly waits.
@@ -49,7 +46,7 @@ def run_group(modules, folder, port):
                        ZOOKEEPER_CLUSTER_SIZE=str(SERVERS), ZOOKEEPER_PORT_OFFSET=str(port), PYTHONUNBUFFERED="1")
     # Every test by name, and the stacks of one that stands still: what is printed is all that is left of a hang. kazoo's test_lock
     # can wait for itself: it hangs if a lock goes on to the next thread before the first thread was seen to let go.
-    command = [PYTHON, "-m", "pytest", "-v", "-p", "no:cacheprovider", "-W", "ignore", "-o", f"faulthandler_timeout={SECONDS // 3}", "-k",
+    command = [sys.executable, "-m", "pytest", "-v", "-p", "no:cacheprovider", "-W", "ignore", "-o", f"faulthandler_timeout={SECONDS // 3}", "-k",
                " and ".join(f"not {name}" for name in NOT_OFFERED_YET), "--pyargs", *[f"kazoo.tests.test_{name}" for name in modules]]
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=folder,
                           start_new_session=True) as suite:
@@ -68,7 +65,7 @@ def run_group(modules, folder, port):
 def run(binary, folder):
     (folder / "bin").mkdir()
     shim = folder / "bin" / "java"
-    shim.write_text(JAVA.format(python=PYTHON, binary=binary, log=str(folder / "server.log")))
+    shim.write_text(JAVA.format(python=sys.executable, binary=binary, log=str(folder / "server.log")))
     shim.chmod(0o755)
     failures = 0
     hang = None
@@ -95,10 +92,6 @@ def main():
     if len(sys.argv) != 2:
         print(__doc__)
         return 2
-    there = subprocess.run([PYTHON, "-c", "import pytest, mock, kazoo.tests.test_client"], capture_output=True)
-    if there.returncode:
-        print("skipped: python3-kazoo, python3-pytest and python3-mock are not all installed")
-        return SKIPPED
     folder = pathlib.Path(tempfile.mkdtemp(prefix="coordinator-kazoo-suite-"))
     try:
         return 1 if run(os.path.abspath(sys.argv[1]), folder) else 0

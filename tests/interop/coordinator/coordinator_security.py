@@ -2,7 +2,7 @@
 """TLS and SASL of a single coordinator: with kazoo, with bytes by hand, with our tools and with our broker.
 
 Usage: coordinator_security.py BIN_DIRECTORY [java]. With java, the server is Java's, and what both have in common is checked.
-Needs kazoo and pure-sasl for /usr/bin/python3; exit 77 (skipped) without them.
+Needs kazoo and pure-sasl (tests/requirements.txt); exit 77 (skipped) without them.
 """
 import contextlib
 import http.client

@@ -51,7 +51,7 @@ def check_image(checks, folder, sysroot):
     output_of(ROOT / "scripts/image.sh", "test/millrace:1", BUILD / "bin", folder / "image.tar", env={**os.environ, "KERBEROS": "1"})
     with tarfile.open(folder / "image.tar") as image, tarfile.open(fileobj=image.extractfile("layer.tar")) as layer:
         checks.equal("the image names its architecture", json.load(image.extractfile("millrace.json"))["architecture"], "arm64")
-        layer.extractall(folder / "image")
+        layer.extractall(folder / "image", filter="fully_trusted")
     root = folder / "image"
     check_files(checks, "the image", root, sysroot)
     checks.equal("the image's shell runs", output_of("qemu-aarch64", "-L", root, root / "bin/bash", "-c", "echo $HOSTTYPE"), "aarch64\n")

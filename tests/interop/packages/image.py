@@ -298,7 +298,7 @@ def main():
         configs = check_archive(checks, folder)
         root_folder = folder / "root"
         with tarfile.open(folder / "layer.tar") as layer:
-            layer.extractall(root_folder, numeric_owner=True)
+            layer.extractall(root_folder, numeric_owner=True, filter="fully_trusted")
         check_files(checks, root_folder)
         root = bare_machine.Root(root_folder)
         (root_folder / "etc/hosts").write_text(HOSTS)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates pairs of JSON Schemas. For each change that we accept, python3-jsonschema seeks data that the writer allows and the reader
+"""Generates pairs of JSON Schemas. For each change that we accept, jsonschema seeks data that the writer allows and the reader
 rejects. It may find only what docs/registry/json-schema.md lists: a missing property with a default, and an object in two branches.
 
 Usage: json_schema_oracle.py JSON_SCHEMA_CHECK PAIRS [FIRST_SEED]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Drives millrace-broker with kafka-python as Debian has it: every codec, settings of clients from 0.9 on, groups, administration.
+"""Drives millrace-broker with kafka-python: every codec, settings of clients from 0.9 on, groups, administration.
 
 Usage: broker_kafka_python.py BROKER COORDINATOR. Exit 77 (skipped) without kafka-python and its codecs.
 """
@@ -138,7 +138,7 @@ def check_groups(client):
     client.equal("a pattern finds the topic, each record comes once", numbers, list(range(600)))
     reader.commit()
     reader.close()
-    offsets = client.admin.list_consumer_group_offsets("pattern")
+    offsets = client.admin.list_group_offsets("pattern")["pattern"]
     client.equal("all offsets of a group are listed", {place.partition: at.offset for place, at in offsets.items()},
                  {partition: 100 for partition in range(6)})
 
@@ -183,11 +183,10 @@ def check_administration(client):
     admin.create_partitions({"shared": NewPartitions(8)})
     topic = ConfigResource(ConfigResourceType.TOPIC, "shared", configs={"retention.ms": "1000000"})
     admin.alter_configs([topic])
-    shown = admin.describe_configs([ConfigResource(ConfigResourceType.TOPIC, "shared")])[0].resources[0][4]
-    client.equal("a topic's setting is changed", {entry[0]: entry[1] for entry in shown}["retention.ms"], "1000000")
-    client.equal("groups are described", admin.describe_consumer_groups(["pattern"])[0].state, "Empty")
-    gone = dict(admin.delete_consumer_groups(["pattern", "nobody"]))
-    client.equal("groups are deleted", {name: error.errno for name, error in gone.items()}, {"pattern": 0, "nobody": 69})
+    shown = admin.describe_configs([ConfigResource(ConfigResourceType.TOPIC, "shared")])["topic"]["shared"]
+    client.equal("a topic's setting is changed", shown["retention.ms"]["value"], "1000000")
+    client.equal("groups are described", admin.describe_groups(["pattern"])["pattern"]["group_state"], "Empty")
+    client.equal("groups are deleted", admin.delete_groups(["pattern", "nobody"]), {"pattern": "OK", "nobody": "GroupIdNotFoundError"})
     admin.delete_topics(["shared"])
     client.equal("topics are deleted", "shared" in client.consumer().topics(), False)
 

@@ -7,7 +7,6 @@ Usage: cluster_clients.py BIN CLIENT…, with names from CLIENTS. What cannot be
 import collections
 import contextlib
 import dataclasses
-import importlib.util
 import itertools
 import json
 import os
@@ -20,7 +19,7 @@ from typing import Callable
 from harness.ensemble import Ensemble
 from harness.kafka_cluster import PARTITIONS, Cluster
 from harness.kafka_servers import Checks, kafka_logging, shorten
-from harness.paths import CLIENT_SOURCES, HARNESS, SUPPORT
+from harness.paths import CLIENT_SOURCES, HARNESS, OLD_KAFKA_PYTHON, SUPPORT
 from harness.unchecked import report_unchecked
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, java_command, java_jars
@@ -130,11 +129,12 @@ def start_of(program):
     """What the first word of a program in CLIENTS stands for; None when it cannot be had."""
     lines = HARNESS / "kafka_lines.py"
     match program:
-        case "kcat" | "kafka-python":
-            there = shutil.which("kcat") if program == "kcat" else importlib.util.find_spec("kafka")
-            return ["/usr/bin/python3", lines, program] if there else None
+        case "kcat":
+            return [sys.executable, lines, program] if shutil.which("kcat") else None
+        case "kafka-python":
+            return [OLD_KAFKA_PYTHON, lines, program]
         case "confluent-kafka":
-            return package(program, "PYTHONPATH", "/usr/bin/python3", lines, program)
+            return package(program, "PYTHONPATH", sys.executable, lines, program)
         case "kafkajs":
             return package(program, "NODE_PATH", "node", CLIENT_SOURCES / "kafka_lines.js")
         case "java-3.9" | "java-2.8" | "java-streams":

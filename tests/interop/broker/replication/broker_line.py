@@ -23,7 +23,7 @@ from harness.zk_servers import SKIPPED, Server
 try:
     from kazoo.client import KazooClient
 except ImportError:
-    print("skipped: python3-kazoo is not installed")
+    print("skipped: kazoo is not installed; use scripts/python.sh")
     sys.exit(SKIPPED)
 
 SESSION_SECONDS = 2

@@ -22,7 +22,7 @@ try:
     from kazoo.client import KazooClient
     from kazoo.exceptions import NoNodeError
 except ImportError:
-    print("skipped: python3-kazoo is not installed")
+    print("skipped: kazoo is not installed; use scripts/python.sh")
     sys.exit(SKIPPED)
 
 BROKERS = 3

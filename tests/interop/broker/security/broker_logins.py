@@ -35,7 +35,7 @@ PASSWORD, STORE_PASSWORD = "ann-secret", "store-secret"
 TOPICS = "bobs", "anns"
 TOPIC_AUTHORIZATION_FAILED = 29
 KEYTOOL = f"keytool -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -noprompt -storepass {STORE_PASSWORD}"
-GO_MODULE = "module check\n\ngo 1.21\n\nrequire (\ngithub.com/IBM/sarama v1.43.3\ngithub.com/xdg-go/scram v1.1.2\n)\n"
+GO_MODULE = "module check\n\ngo 1.27\n\nrequire (\ngithub.com/IBM/sarama v1.43.3\ngithub.com/xdg-go/scram v1.1.2\n)\n"
 WAIT_MS = 60_000
 
 

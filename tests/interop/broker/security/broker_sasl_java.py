@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A Java broker and one of ours in one cluster with SASL: what either stores the other reads, Java's client logs in at both, and
 Java's tools print what ours print. With the word kerberos the brokers log in at each other by GSSAPI, at a KDC of MIT (Debian's
-krb5-kdc, krb5-admin-server and python3-gssapi).
+krb5-kdc and krb5-admin-server).
 
 Usage: broker_sasl_java.py BIN_DIRECTORY [kerberos]
 """
@@ -16,10 +16,12 @@ import tempfile
 
 import kafka
 
+from harness.clients.confluent_serdes import prefer_packages
 from harness.free_port import free_port
 from harness.java_tools import JavaTools
 from harness.kafka_servers import Checks, JavaBroker, kafka_jars, kafka_logging, require
 from harness.kafka_wire import Wire, text
+from harness.paths import SUPPORT
 from harness.sasl_cluster import Provider, client_file, created_token, jaas, mechanism_line, run, sasl_broker
 from harness.waiting import holds_within
 from harness.zk_servers import SKIPPED, Server
@@ -194,6 +196,8 @@ def kerberos(cluster):
 
 
 def main(binaries, variant=""):
+    if variant:
+        prefer_packages(subprocess.check_output([SUPPORT / "client_packages.sh", "gssapi"], text=True).strip())
     os.environ.pop("KAFKA_OPTS", None)
     os.environ["PATH"] += ":/usr/sbin"
     require("kcat", "openssl", "java", *(["krb5kdc", "kadmin.local"] if variant else []))
