@@ -11,6 +11,7 @@ import struct
 import time
 
 from kafka.protocol.old.admin import CreateTopicsRequest, DeleteTopicsRequest
+from kafka.protocol.old.api import RequestHeader
 from kafka.protocol.old.find_coordinator import FindCoordinatorRequest
 from kafka.protocol.old.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
 from kafka.record.default_records import DefaultRecordBatchBuilder
@@ -133,7 +134,8 @@ class Connection:
     def send(self, request, version=None):
         """Sends a request of kafka-python; returns a function that waits for its response."""
         self.socket.sendall(frame(request.API_KEY, version or request.API_VERSION, request.encode()))
-        return lambda: request.RESPONSE_TYPE.decode(self.answer().data)
+        response = RequestHeader(request.API_KEY, request.API_VERSION, 0, "").get_response_class()
+        return lambda: response.decode(self.answer().data)
 
 
 def ask(port, request):

@@ -17,7 +17,8 @@ class Authority:
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.key = key
-        self.run(f"openssl req -x509 -newkey {key} -nodes -days 2 -subj /CN={self.folder.name} -keyout ca.key -out ca.crt")
+        self.run(f"openssl req -x509 -newkey {key} -nodes -days 2 -subj /CN={self.folder.name} -keyout ca.key -out ca.crt "
+                 "-addext keyUsage=critical,keyCertSign,cRLSign")
         self.certificate = self.folder / "ca.crt"
 
     def run(self, command):
@@ -27,7 +28,7 @@ class Authority:
 
     def issue(self, name, subject=None, names=NAMES, days=2, digest="sha256"):
         validity = f"-days {days}"
-        if days < 0 and ssl.OPENSSL_VERSION_INFO >= (3, 4):  # It refuses an end before the start.
+        if days < 0 and "-not_before" in subprocess.getoutput("openssl x509 -help"):  # From 3.4 on, an end before the start is refused.
             validity = "-not_before 20200101000000Z -not_after 20200102000000Z"
         self.run(f"openssl req -new -utf8 -newkey {self.key} -nodes -subj '{subject or '/CN=' + name}' -addext subjectAltName={names} "
                  f"-keyout {name}.key -out {name}.csr && "

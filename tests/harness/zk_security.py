@@ -21,7 +21,8 @@ class Authority:
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.file, self.key = self.folder / "ca.pem", self.folder / "ca.key"
-        openssl("req", "-x509", *NEW_KEY, "-days", 2, "-subj", f"/CN={self.folder.name}", "-keyout", self.key, "-out", self.file)
+        openssl("req", "-x509", *NEW_KEY, "-days", 2, "-subj", f"/CN={self.folder.name}", "-keyout", self.key, "-out", self.file,
+                "-addext", "keyUsage=critical,keyCertSign")
 
     def issue(self, name, hosts="IP:127.0.0.1,DNS:localhost"):
         """The PEM file with key and certificate of CN=name; a PKCS12 store of them lies beside it."""

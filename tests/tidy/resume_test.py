@@ -22,7 +22,8 @@ class Interop(unittest.TestCase):
         self.build.mkdir(parents=True)
         shutil.copytree(ROOT / "scripts", self.root / "scripts")
         (self.root / "scripts/build.sh").write_text("#!/bin/sh\n")
-        (self.root / "tests").symlink_to(ROOT / "tests")
+        for name in "tests", ".python-version":
+            (self.root / name).symlink_to(ROOT / name)
         with (self.build / "CTestTestfile.cmake").open("w") as file:
             for number, (name, part) in enumerate(TESTS.items()):
                 print(f'add_test({name} sh -c "echo {name} >>ran && . ./{name}")', file=file)

@@ -45,6 +45,8 @@ class Comparison:
         for run, prefix in ((self.java.run, "jv-"), (run_ours, "mr-")):
             given = [*self.server_words, *(word.replace("@", prefix) for word in words)]
             exit_code, stdout, stderr = run(self.tool, given, stdin)
+            if prefix == "jv-":  # From version 20 on, Java puts a narrow space before AM and PM. We keep the plain one.
+                stdout, stderr = (re.sub("\u202f(?=[AP]M)", " ", text) for text in (stdout, stderr))
             shown = steady(stdout, prefix)
             sides.append((exit_code, out(shown) if out else shown, steady(stderr, prefix)))
         java, ours = sides

@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.foreign_timeout import ForeignTimeout
 from harness.free_port import free_block
+from harness.paths import SUPPORT
 
 SECONDS = 240
 HANGS_IN_TEST_LOCK = object()  # in place of an exit code
@@ -63,6 +64,8 @@ def run_group(modules, folder, port):
 
 
 def run(binary, folder):
+    packages = subprocess.check_output([SUPPORT / "client_packages.sh", "kazoo-suite"], text=True).strip()
+    os.environ["PYTHONPATH"] += f":{packages}"
     (folder / "bin").mkdir()
     shim = folder / "bin" / "java"
     shim.write_text(JAVA.format(python=sys.executable, binary=binary, log=str(folder / "server.log")))

@@ -34,7 +34,7 @@ PROGRESS_SECONDS = 60
 # A broker that waits for its ensemble, or for another controller, says so in one of these ways.
 TRY_AGAIN = (errors.KafkaTimeoutError, errors.RequestTimedOutError, errors.NotControllerError, errors.NodeNotReadyError,
              errors.KafkaConnectionError, errors.BrokerNotAvailableError, errors.UnknownTopicOrPartitionError,
-             errors.InvalidReplicationFactorError)
+             errors.InvalidReplicationFactorError, errors.UnknownBrokerIdError)
 
 
 class TopicWork(threading.Thread):
@@ -42,7 +42,8 @@ class TopicWork(threading.Thread):
 
     def __init__(self, addresses, replicas):
         super().__init__(daemon=True)
-        self.admin = KafkaAdminClient(bootstrap_servers=addresses, request_timeout_ms=10_000)
+        self.connect = lambda: KafkaAdminClient(bootstrap_servers=addresses, request_timeout_ms=10_000)
+        self.admin = self.connect()
         self.replicas = replicas
         self.rounds = 0
         self.kept = set()
@@ -79,6 +80,9 @@ class TopicWork(threading.Thread):
                 if not isinstance(error, TRY_AGAIN) or time.monotonic() > deadline:
                     raise
                 may_be_done = not isinstance(error, done)
+                if isinstance(error, errors.UnknownBrokerIdError):  # The client never forgets a controller that has died.
+                    self.admin.close()
+                    self.admin = self.connect()
                 time.sleep(0.05)
 
     def wait_for(self, count):

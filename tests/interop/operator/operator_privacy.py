@@ -33,7 +33,8 @@ SECRETS = "/api/v1/namespaces/default/secrets"
 
 # Sends the request on standard input to a port of loopback. "close" ends the connection without waiting for the response.
 CLIENT = """
-import socket, sys
+import encodings.idna, os, socket, sys
+os.setuid(int(sys.argv[4]))  # after the imports, because this user may be unable to read Python's files
 with socket.create_connection((sys.argv[1], int(sys.argv[2])), 10) as link:
     link.sendall(sys.stdin.buffer.read())
     if sys.argv[3] != "close":
@@ -170,7 +171,7 @@ class LocalMode(InDirectory):
             body = json.dumps({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}})
             request = (f"POST {SECRETS} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n"
                        f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}")
-            return subprocess.run([sys.executable, "-c", CLIENT, host, port, ending], input=request, user=user, cwd="/",
+            return subprocess.run([sys.executable, "-c", CLIENT, host, port, ending, str(user)], input=request, cwd="/",
                                   capture_output=True, text=True, timeout=20, check=True).stdout
 
         refusal = post("foreign", NOBODY)

@@ -21,6 +21,7 @@ import threading
 import kafka
 
 from harness.access_scenario import Scenario as Access, resource, secret
+from harness.clients.kafka_python_tokens import Tokens
 from harness.cluster_life import READY_SECONDS, is_ready
 from harness.free_port import free_port
 from harness.operator_cluster import PodWatch, run_steps, type_page
@@ -185,11 +186,9 @@ class Scenario(Access):
 
     def topics_for(self, **claims):
         """What the bearer of a token is told."""
-        class Tokens:
-            token = staticmethod(lambda: self.provider.token(**claims))
-
+        tokens = Tokens(lambda: self.provider.token(**claims))
         consumer = kafka.KafkaConsumer(bootstrap_servers=f"{self.pods('broker')[0]}:9094", security_protocol="SASL_SSL", api_version=(2, 5),
-                                       ssl_context=self.context("broker"), sasl_mechanism="OAUTHBEARER", sasl_oauth_token_provider=Tokens)
+                                       ssl_context=self.context("broker"), sasl_mechanism="OAUTHBEARER", sasl_oauth_token_provider=tokens)
         with contextlib.closing(consumer):
             return consumer.topics()
 

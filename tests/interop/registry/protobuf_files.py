@@ -29,8 +29,8 @@ def comparable(files):
         pool.AddSerializedFile(descriptor_pb2.DESCRIPTOR.serialized_pb)
     for file in files:
         pool.AddSerializedFile(file.SerializeToString())
-    factory = message_factory.MessageFactory(pool)
-    file = factory.GetPrototype(pool.FindMessageTypeByName("google.protobuf.FileDescriptorProto")).FromString(files[-1].SerializeToString())
+    file_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("google.protobuf.FileDescriptorProto"))
+    file = file_class.FromString(files[-1].SerializeToString())
     for method in [method for service in file.service for method in service.method if not method.options.ByteSize()]:
         method.ClearField("options")
     return str(file)

@@ -90,8 +90,7 @@ def pair_of(rng):
 def classes_of(judge, model):
     pool = descriptor_pool.DescriptorPool()
     pool.AddSerializedFile(base64.b64decode(judge.parse(model.text())[2]))
-    factory = message_factory.MessageFactory(pool)
-    return {name: factory.GetPrototype(pool.FindMessageTypeByName(name)) for name in MESSAGES}
+    return {name: message_factory.GetMessageClass(pool.FindMessageTypeByName(name)) for name in MESSAGES}
 
 
 def fill(rng, record, model, depth):

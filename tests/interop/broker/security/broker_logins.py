@@ -20,6 +20,7 @@ import time
 import kafka
 
 from harness import rdkafka
+from harness.clients.kafka_python_tokens import Tokens
 from harness.java_tools import JavaTools
 from harness.kafka_servers import Broker, Checks, RecordLoad, kafka_jars, kafka_logging, require
 from harness.kafka_tls import Authority, add_listeners
@@ -126,9 +127,10 @@ def kafka_python(rig):
     def write(address, login, value):
         way = {"security_protocol": "SSL", "ssl_context": rig.authority.client(rig.ann)} if login == CERTIFICATE else {
             "security_protocol": "SASL_SSL", "ssl_context": rig.authority.client(), "sasl_mechanism": login, "sasl_plain_username": "ann",
-            "sasl_plain_password": PASSWORD, "sasl_oauth_token_provider": rig}
-        with contextlib.closing(kafka.KafkaProducer(bootstrap_servers=address, api_version=(2, 5), **way)) as producer:
-            for topic in TOPICS:
+            "sasl_plain_password": PASSWORD, "sasl_oauth_token_provider": Tokens(rig.token)}
+        # A producer that was refused one topic may report that error for its next topic.
+        for topic in TOPICS:
+            with contextlib.closing(kafka.KafkaProducer(bootstrap_servers=address, api_version=(2, 5), **way)) as producer:
                 try:
                     producer.send(topic, value.encode()).get(WAIT_MS / 1000)
                     yield 0

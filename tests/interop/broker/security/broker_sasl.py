@@ -17,6 +17,7 @@ import time
 import kafka
 
 from harness import rdkafka
+from harness.clients.kafka_python_tokens import Tokens
 from harness.free_port import free_port
 from harness.kafka_servers import Checks, require
 from harness.kafka_wire import API_VERSIONS, Wire, array, fetch, text
@@ -133,14 +134,12 @@ def clients(cluster):
     refused = cluster.kcat("SCRAM-SHA-256", "ann", "wrong-secret", "-P", "-t", "t", "-X", "message.timeout.ms=2000", stdin="x\n")
     checks.check("not with a wrong password", refused.returncode != 0, refused)
 
-    class Tokens:
-        token = staticmethod(cluster.provider.token)
-
-    # kafka-python sends its tokens in bare frames.
+    # With this api_version, kafka-python sends its tokens in bare frames.
     for mechanism in "PLAIN", *SCRAMS, "OAUTHBEARER":
-        consumer = kafka.KafkaConsumer("t", bootstrap_servers=cluster.first.secure, security_protocol="SASL_PLAINTEXT", api_version=(2, 5),
+        consumer = kafka.KafkaConsumer("t", bootstrap_servers=cluster.first.secure, security_protocol="SASL_PLAINTEXT", api_version=(0, 11),
                                        sasl_mechanism=mechanism, sasl_plain_username="ann", sasl_plain_password="ann-secret",
-                                       sasl_oauth_token_provider=Tokens, auto_offset_reset="earliest", consumer_timeout_ms=30000)
+                                       sasl_oauth_token_provider=Tokens(cluster.provider.token), auto_offset_reset="earliest",
+                                       consumer_timeout_ms=30000)
         checks.equal(f"kafka-python reads by {mechanism}", [next(consumer).value.decode() for _ in range(3)], ["PLAIN", *SCRAMS])
         consumer.close()
     read = run(cluster.binaries / "kafka-console-consumer.sh", "--bootstrap-server", cluster.first.secure, "--consumer.config", cluster.ann,

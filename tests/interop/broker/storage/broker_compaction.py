@@ -4,6 +4,7 @@ same log directory in turn.
 
 Usage: broker_compaction.py BIN, the folder with our programs. Exit 77 (skipped) without a JDK or Maven.
 """
+import contextlib
 import pathlib
 import random
 import re
@@ -55,7 +56,9 @@ class Walk:
                        timeout=30)
 
     def bytes(self):
-        return sum(log.stat().st_size for log in self.folder.glob("*.log") if log.exists())
+        while True:
+            with contextlib.suppress(FileNotFoundError):  # The cleaner has replaced a segment meanwhile.
+                return sum(log.stat().st_size for log in self.folder.glob("*.log"))
 
     def wait_compacted(self, name):
         """What is left is the last records of the keys and the active segment."""
