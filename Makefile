@@ -56,8 +56,9 @@ help:
 system:
 	@scripts/check_system.sh
 
+# A configured build knows its tools, which `sudo make install` may not have in its PATH.
 packages: system
-	@scripts/toolchain.sh build
+	@[ -f build/$(PRESET)/build.ninja ] || scripts/toolchain.sh build
 	@scripts/install_packages.sh build run $(if $(CROSS),cross)
 
 test-packages: system
@@ -119,12 +120,11 @@ e2e: build
 	  [ $$status -le 1 ] || break; \
 	done; exit $$status
 
-reference: build
-	@scripts/install_packages.sh test check
+reference: build check-packages
 	@scripts/python.sh scripts/reference.py $(BIN)
 
-pictures: build
-	@scripts/install_packages.sh test check pictures
+pictures: build check-packages
+	@scripts/install_packages.sh pictures
 	@scripts/python.sh scripts/dashboard_pictures.py $(BIN)
 	@scripts/python.sh scripts/console_picture.py $(BIN)
 
@@ -149,7 +149,7 @@ version: reference
 	@scripts/python.sh tests/promises/offered.py $(BIN) --record .
 	@scripts/python.sh tests/promises/version.py $(BIN) --record
 
-fmt:
+fmt: check-packages
 	@{ scripts/lint.py --list; git diff --name-only --diff-filter=d HEAD; } | grep -E '\.(cc|h)$$' | sort -u | xargs -r clang-format-19 -i
 	@"$$(scripts/javascript_tools.sh)/biome" check --write console/assets
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Draws produce latency against the rate of messages, from the rows at a fixed rate in a file of `tests/bench/run.sh --json`.
 
-It needs Matplotlib, which `scripts/install_packages.sh pictures` installs.
+It needs Matplotlib, which `scripts/python.sh` provides.
 """
 import argparse
 import dataclasses

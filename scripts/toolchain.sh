@@ -26,7 +26,9 @@ install_tool() {
   for program in "${@:3}"; do ln -sf "$prefix/bin/$program" /usr/local/bin/; done
   [[ $1 == gxx* ]] || return 0
   ln -sf "$prefix"/bin/*-linux-gnu-g++ /usr/local/bin/g++-16
-  ln -sf "$prefix"/lib/{libstdc++.so.6,libgcc_s.so.1} /usr/local/lib/
+  # Unlike /usr/local/lib, this directory precedes Debian's libraries on both architectures.
+  mkdir -p "/usr/local/lib/$(uname -m)-linux-gnu"
+  ln -sf "$prefix"/lib/{libstdc++.so.6,libgcc_s.so.1} "/usr/local/lib/$(uname -m)-linux-gnu/"
   ldconfig
 }
 

@@ -14,7 +14,8 @@ cp -u "$BIN/pause.tar" "$IMAGES/"
 # --- certificates and kubeconfigs ---
 new_key() { openssl req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "$@" 2>/dev/null; }
 authority() { # NAME
-  [ -e "$PKI/$1.crt" ] || new_key -x509 -days 3650 -subj "/CN=$1" -keyout "$PKI/$1.key" -out "$PKI/$1.crt"
+  [ -e "$PKI/$1.crt" ] || new_key -x509 -days 3650 -subj "/CN=$1" -keyout "$PKI/$1.key" -out "$PKI/$1.crt" \
+    -addext keyUsage=critical,keyCertSign,cRLSign
 }
 certificate() { # NAME AUTHORITY SUBJECT [ALTERNATIVE-NAMES]
   [ -e "$PKI/$1.crt" ] && return

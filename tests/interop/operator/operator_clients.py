@@ -49,7 +49,7 @@ spec: {}
 
 def python_with_package():
     """A virtual environment with the package, kept for the next run; None when it cannot be had."""
-    cache = pathlib.Path(os.environ.get("MILLRACE_CACHE", pathlib.Path.home() / ".cache/millrace")) / PACKAGE
+    cache = pathlib.Path(os.environ.get("MILLRACE_CACHE", pathlib.Path.home() / ".cache/millrace")) / f"{PACKAGE}-{sys.implementation.cache_tag}"
     python = cache / "bin" / "python3"
     if not (cache / "complete").exists():
         shutil.rmtree(cache, ignore_errors=True)
