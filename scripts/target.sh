@@ -27,7 +27,7 @@ on_target() {
 libraries_of() {
   local file
   for file; do LD_PRELOAD='' on_target "$sysroot$target_loader" --list "$(realpath "$file")" || exit; done |
-    awk -v prefix="$sysroot" '{ path = $1 ~ /^\// ? $1 : $3 }
+    awk -v prefix="$sysroot" '{ path = $1 ~ /^\// ? $1 : $3; sub(/\/\.\//, "/", path) }
       path ~ /^\// { print index(path, prefix) == 1 ? substr(path, length(prefix) + 1) : path }' | sort -u
 }
 
