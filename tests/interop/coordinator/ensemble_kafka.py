@@ -61,7 +61,9 @@ class TopicWork(threading.Thread):
     def round(self, topic):
         self.insist(lambda: self.admin.create_topics([NewTopic(topic, 2, self.replicas)]), errors.TopicAlreadyExistsError)
         self.insist(lambda: self.admin.create_partitions({topic: NewPartitions(3)}), errors.InvalidPartitionsError)
-        self.insist(lambda: self.admin.alter_configs([ConfigResource(ConfigResourceType.TOPIC, topic, {"retention.ms": "86400000"})]))
+        # The client's check of the name asks any broker, and takes one that does not know the topic yet for a wrong name.
+        setting = ConfigResource(ConfigResourceType.TOPIC, topic, {"retention.ms": "86400000"})
+        self.insist(lambda: self.admin.alter_configs([setting], raise_on_unknown=False))
         if self.rounds % 4:
             self.insist(lambda: self.admin.delete_topics([topic]), errors.UnknownTopicOrPartitionError)
         else:
