@@ -1,11 +1,10 @@
 """A broker with a schema registry, the console tools that use both, and the bytes of their records."""
 import itertools
-import os
 import subprocess
-import sys
 
 from kafka import KafkaConsumer, KafkaProducer
 
+from harness.clients.confluent_serdes import prefer_packages
 from harness.paths import SUPPORT
 from harness.servers.registry_process import Registry
 
@@ -18,8 +17,8 @@ def use_serializers():
     """Returns whether Confluent's serializers for Python can be imported. It may start the script again."""
     folder = subprocess.run([SUPPORT / "client_packages.sh", "serializers"], stdout=subprocess.PIPE, text=True, check=False).stdout.strip()
     # The client needs newer packages than those of the system, so its own must come first.
-    if folder and folder not in (path := os.environ["PYTHONPATH"]).split(":"):
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "PYTHONPATH": f"{folder}:{path}"})
+    if folder:
+        prefer_packages(folder)
     return bool(folder)
 
 
