@@ -68,23 +68,17 @@ std::vector<Leader::Done> Leader::resign(ErrorCode why) {
     x_followers.clear();
     x_isr.clear();
     std::vector<Done> done;
-    for (std::deque<Waiting>* queue : {&x_for_leader, &x_for_all}) {
-        for (Waiting& waiting : std::exchange(*queue, {})) {
-            done.push_back({std::move(waiting.answer), why});
+    for (Waiting* queue : {&x_for_leader, &x_for_all}) {
+        for (auto& [end, answer] : std::exchange(*queue, {})) {
+            done.push_back({std::move(answer), why});
         }
     }
     return done;
 }
 
 void Leader::await(std::int64_t end, Acks acks, Answer answer) {
-    std::deque<Waiting>& queue = acks == Acks::leader ? x_for_leader : x_for_all;
-    const auto behind = std::ranges::upper_bound(queue, end, {}, &Waiting::end);
-    // An empty deque would insert at its front, which allocates a block each time.
-    if (behind == queue.end()) {
-        queue.push_back({end, std::move(answer)});
-    } else {
-        queue.insert(behind, {end, std::move(answer)});
-    }
+    Waiting& queue = acks == Acks::leader ? x_for_leader : x_for_all;
+    queue.emplace_hint(queue.end(), end, std::move(answer));
 }
 
 void Leader::stored(std::int64_t end) {
@@ -150,10 +144,10 @@ Leader::Decision Leader::decide(std::int64_t log_end, const Limits& limits, Inst
     shrink(log_end, limits, now);
     advance(limits, now);
     Decision decision{.high_watermark = x_high_watermark};
-    const auto release = [&](std::deque<Waiting>& queue, std::int64_t reached, ErrorCode error) {
-        while (!queue.empty() && queue.front().end <= reached) {
-            decision.done.push_back({std::move(queue.front().answer), error});
-            queue.pop_front();
+    const auto release = [&](Waiting& queue, std::int64_t reached, ErrorCode error) {
+        while (!queue.empty() && queue.begin()->first <= reached) {
+            decision.done.push_back({std::move(queue.begin()->second), error});
+            queue.erase(queue.begin());
         }
     };
     release(x_for_leader, x_stored, ErrorCode::none);
@@ -235,11 +229,6 @@ std::optional<std::string> Leader::invariants() const {
     }
     if (!contains(x_isr, x_broker_id)) {
         return "the leader is not in sync with itself";
-    }
-    for (const std::deque<Waiting>* queue : {&x_for_leader, &x_for_all}) {
-        if (!std::ranges::is_sorted(*queue, {}, &Waiting::end)) {
-            return "requests do not wait in the order of their offsets";
-        }
     }
     if (x_proposed && !contains(x_proposed->isr, x_broker_id)) {
         return "the leader proposes to leave";

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -97,10 +96,8 @@ class Leader {
         std::int64_t goal = -1;  // the leader's log end at an earlier fetch
         Instant goal_set_at{};
     };
-    struct Waiting {
-        std::int64_t end = 0;
-        Answer answer;
-    };
+    // By offset. An empty std::deque would take 576 bytes in every partition.
+    using Waiting = std::multimap<std::int64_t, Answer>;
     struct Proposed {
         std::vector<std::int32_t> isr;
         bool is_sent = false;
@@ -120,8 +117,8 @@ class Leader {
     std::optional<Proposed> x_proposed;   // the controller has not decided
     std::optional<Instant> x_refused_at;  // it did not want a replica in the ISR
     std::map<std::int32_t, Follower> x_followers;
-    std::deque<Waiting> x_for_leader;  // both by offset
-    std::deque<Waiting> x_for_all;
+    Waiting x_for_leader;
+    Waiting x_for_all;
 };
 
 }  // namespace millrace::broker::replica
