@@ -25,8 +25,9 @@
 #include "operator/server/resource_wait.h"
 
 // Read by jemalloc at start. The operator allocates little and seldom, from a dozen threads that mostly wait: caches for each of them
-// would take more memory than everything they hold.
-const char* malloc_conf = "narenas:1,tcache:false,dirty_decay_ms:1000";
+// would take more memory than everything they hold. Free pages are returned at once, because jemalloc returns
+// them only during later allocations, which an idle operator does not make.
+const char* malloc_conf = "narenas:1,tcache:false,dirty_decay_ms:0";
 #pragma weak mallctl  // Only the release build links jemalloc.
 
 namespace millrace::kube_operator {

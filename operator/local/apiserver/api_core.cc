@@ -144,14 +144,14 @@ ApiCore::ApiCore(const ApiCoreOptions& options)
             x_registry.remove_definition(*change.object);
         } else if (!change.before ||
                    value_at(*change.before, {"spec"}) != value_at(*change.object, {"spec"})) {
-            x_registry.add_definition(*change.object);
+            x_registry.add_definition(change.object);
         }
     });
 }
 
 void ApiCore::start(WallTime now) {
     for (const JsonPtr& definition : x_store.list(kDefinitions, "")) {
-        x_registry.add_definition(*definition);
+        x_registry.add_definition(definition);
     }
     make_first_objects(now);
     x_garbage.suspect_all();

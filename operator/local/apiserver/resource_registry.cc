@@ -38,6 +38,51 @@ std::vector<PrinterColumn> read_columns(const nlohmann::json& version) {
     return columns;
 }
 
+// Reads one entry of spec.versions. Errors in its rules are reported by check_definition.
+ResourceInfo resource_of_definition(const JsonPtr& stored, const nlohmann::json& version) {
+    const nlohmann::json& definition = *stored;
+    const nlohmann::json& names = value_at(definition, {"spec", "names"});
+    ResourceInfo info;
+    info.custom = true;
+    info.group = text_at(definition, {"spec", "group"});
+    info.version = text_at(version, {"name"});
+    info.plural = text_at(names, {"plural"});
+    info.kind = text_at(names, {"kind"});
+    info.singular = text_at(names, {"singular"});
+    if (info.singular.empty()) {
+        info.singular = lower_case(info.kind);
+    }
+    info.list_kind = text_at(names, {"listKind"});
+    if (info.list_kind.empty()) {
+        info.list_kind = info.kind + "List";
+    }
+    info.short_names = texts(value_at(names, {"shortNames"}));
+    info.categories = texts(value_at(names, {"categories"}));
+    info.namespaced = text_at(definition, {"spec", "scope"}) != "Cluster";
+    info.has_status = value_at(version, {"subresources", "status"}).is_object();
+    const nlohmann::json& scale = value_at(version, {"subresources", "scale"});
+    if (scale.is_object()) {
+        info.scale =
+            ScalePaths{text_at(scale, {"specReplicasPath"}), text_at(scale, {"statusReplicasPath"}),
+                       text_at(scale, {"labelSelectorPath"})};
+    }
+    info.columns = read_columns(version);
+    for (const nlohmann::json& one : value_at(version, {"selectableFields"})) {
+        const std::string path = text_at(one, {"jsonPath"});
+        info.selectable.push_back(path.starts_with('.') ? path.substr(1) : path);
+    }
+    // A schema is most of its definition, so it is shared with the store and not copied.
+    info.schema = JsonPtr(stored, &value_at(version, {"schema", "openAPIV3Schema"}));
+    Result<CelRules> rules = CelRules::compile(*info.schema);
+    if (!rules) {
+        log_warning("api", "the validation rules of {} are not enforced: {}", info.kind,
+                    rules.error().message);
+    } else if (!rules->empty()) {
+        info.rules = std::make_shared<const CelRules>(std::move(*rules));
+    }
+    return info;
+}
+
 }  // namespace
 
 std::string ResourceInfo::api_version() const {
@@ -69,9 +114,9 @@ ResourcePtr ResourceRegistry::find_stored(std::string_view store_name) const {
     return value_or(x_stored, store_name, nullptr);
 }
 
-void ResourceRegistry::add_definition(const nlohmann::json& definition) {
-    remove_definition(definition);
-    for (const nlohmann::json& version : value_at(definition, {"spec", "versions"})) {
+void ResourceRegistry::add_definition(const JsonPtr& definition) {
+    remove_definition(*definition);
+    for (const nlohmann::json& version : value_at(*definition, {"spec", "versions"})) {
         auto info =
             std::make_shared<const ResourceInfo>(resource_of_definition(definition, version));
         if (value_at(version, {"served"}) != nlohmann::json(false)) {
@@ -97,50 +142,6 @@ void ResourceRegistry::remove_definition(const nlohmann::json& definition) {
 
 std::vector<ResourcePtr> ResourceRegistry::all() const {
     return to_vector<ResourcePtr>(x_resources, [](const auto& entry) { return entry.second; });
-}
-
-ResourceInfo resource_of_definition(const nlohmann::json& definition,
-                                    const nlohmann::json& version) {
-    const nlohmann::json& names = value_at(definition, {"spec", "names"});
-    ResourceInfo info;
-    info.custom = true;
-    info.group = text_at(definition, {"spec", "group"});
-    info.version = text_at(version, {"name"});
-    info.plural = text_at(names, {"plural"});
-    info.kind = text_at(names, {"kind"});
-    info.singular = text_at(names, {"singular"});
-    if (info.singular.empty()) {
-        info.singular = lower_case(info.kind);
-    }
-    info.list_kind = text_at(names, {"listKind"});
-    if (info.list_kind.empty()) {
-        info.list_kind = info.kind + "List";
-    }
-    info.short_names = texts(value_at(names, {"shortNames"}));
-    info.categories = texts(value_at(names, {"categories"}));
-    info.namespaced = text_at(definition, {"spec", "scope"}) != "Cluster";
-    info.has_status = value_at(version, {"subresources", "status"}).is_object();
-    const nlohmann::json& scale = value_at(version, {"subresources", "scale"});
-    if (scale.is_object()) {
-        info.scale =
-            ScalePaths{text_at(scale, {"specReplicasPath"}), text_at(scale, {"statusReplicasPath"}),
-                       text_at(scale, {"labelSelectorPath"})};
-    }
-    info.columns = read_columns(version);
-    for (const nlohmann::json& one : value_at(version, {"selectableFields"})) {
-        const std::string path = text_at(one, {"jsonPath"});
-        info.selectable.push_back(path.starts_with('.') ? path.substr(1) : path);
-    }
-    info.schema =
-        std::make_shared<const nlohmann::json>(value_at(version, {"schema", "openAPIV3Schema"}));
-    Result<CelRules> rules = CelRules::compile(*info.schema);
-    if (!rules) {
-        log_warning("api", "the validation rules of {} are not enforced: {}", info.kind,
-                    rules.error().message);
-    } else if (!rules->empty()) {
-        info.rules = std::make_shared<const CelRules>(std::move(*rules));
-    }
-    return info;
 }
 
 }  // namespace millrace::kube_operator::local

@@ -80,7 +80,7 @@ class ResourceRegistry {
 
     // Serves what the CustomResourceDefinition declares; replaces what it declared before. The definition must have passed
     // check_definition.
-    void add_definition(const nlohmann::json& definition);
+    void add_definition(const JsonPtr& definition);
     void remove_definition(const nlohmann::json& definition);
 
     // Ordered by group (core first), version and plural.
@@ -97,10 +97,6 @@ class ResourceRegistry {
 
 // The kinds every server has.
 std::vector<ResourceInfo> built_in_resources();
-
-// Reads one entry of spec.versions. The rules are compiled; errors in them come from check_definition.
-ResourceInfo resource_of_definition(const nlohmann::json& definition,
-                                    const nlohmann::json& version);
 
 // Everything a CustomResourceDefinition must satisfy: names, versions, a structural schema, rules that compile.
 Causes check_definition(const nlohmann::json& definition);
