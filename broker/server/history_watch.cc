@@ -257,7 +257,7 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
     }
     // The reads of a start would queue behind this write, so the next round makes it.
     if (x_on_ready && round->waiting.empty() && plan->ops.size() == 1 &&
-        plan->restore == HistoryPlan::Restore::none) {
+        plan->restore == HistoryPlan::Restore::none && !x_files.has_distrusted()) {
         x_is_outdated = true;
         end_round();
         return;
@@ -297,7 +297,16 @@ void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
         x_session.renew();
         return;
     }
-    end_round();
+    if (!x_on_ready || !x_files.has_distrusted()) {
+        end_round();
+        return;
+    }
+    // While the old file exists, a crash would make logs suspect again that have led meanwhile.
+    x_files.when_idle(at_the_latest(kStoreWait, [this, begun = x_round] {
+        if (begun == x_round) {
+            end_round();
+        }
+    }));
 }
 
 void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {

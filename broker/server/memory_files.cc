@@ -116,9 +116,11 @@ void MemoryFiles::distrust(Copy& copy, bool is_old) {
     for (log::PartitionLog* log : logs) {
         log->set_suspect(true);
     }
+    x_has_distrusted = true;
     copy.directory->save_checkpoints(x_life.guard([this, &copy] {
         copy.awaits_suspects = false;
         write(copy);
+        tell_waiting();
     }));
 }
 
@@ -167,7 +169,7 @@ void MemoryFiles::when_idle(std::function<void()> then) {
 void MemoryFiles::tell_waiting() {
     // A directory that is offline may never finish its write.
     const auto is_busy = [](const Copy& copy) {
-        return copy.is_writing && copy.directory->online();
+        return (copy.is_writing || copy.awaits_suspects) && copy.directory->online();
     };
     while (!x_waiting.empty() &&
            (x_waiting.begin()->first <= x_stored || std::ranges::none_of(x_copies, is_busy))) {

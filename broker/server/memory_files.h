@@ -30,11 +30,12 @@ class MemoryFiles {
     // Makes the logs of these directories suspect, and of those that were copied since the last run.
     // The file of each is the evidence, and stays until that is stored.
     void distrust(const std::vector<std::size_t>& old_directories);
+    bool has_distrusted() const { return x_has_distrusted; }
     // It changes when a log grows.
     std::uint64_t sum_of_log_ends() const;
     // Calls then when one directory has the last memory, or when none could store it.
     void when_stored(std::function<void()> then);
-    // Calls then when no write is under way.
+    // Calls then when no write is under way or waits for the marks of suspects.
     void when_idle(std::function<void()> then);
 
  private:
@@ -54,6 +55,7 @@ class MemoryFiles {
     std::vector<Copy> x_copies;
     std::function<void()> x_on_stored;
     controller::BrokerMemory x_memory;
+    bool x_has_distrusted = false;
     std::uint64_t x_generation = 0;
     std::uint64_t x_stored = 0;  // the highest generation that a directory has
     std::multimap<std::uint64_t, std::function<void()>> x_waiting;  // by the generation needed
