@@ -256,6 +256,7 @@ void PartitionLog::swap_files(PartitionLog& copy) {
     x_parts->truncations().pass_on(copy.x_parts->truncations());
     copy.set_on_progress(x_parts->life().set_observer(nullptr));
     copy.durability().set_has_followers(durability().has_followers());
+    copy.set_only_replica(x_parts->life().is_only_replica());
     copy.set_remote(x_parts->tier().remote());
     std::swap(x_parts, copy.x_parts);
     durability().write_soon();  // requests may wait for a sync of the old files
