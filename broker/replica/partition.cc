@@ -70,7 +70,7 @@ Result<bool> Partition::apply(const Leadership& leadership) {
         }
     } else {
         x_awaits_bucket |= !goes_on && x_around.awaits_bucket && x_around.awaits_bucket(*this);
-        x_log.set_suspect(false);  // from now on its log is what counts
+        x_log.durability().trust();
         x_tail.reset();
         x_has_fresh_watermark = true;
         if (x_log.config().mirror == log::MirrorRole::none) {
@@ -147,7 +147,7 @@ log::AppendResult Partition::append(const log::LeaderAppend& append, Acks acks,
     }
     if (!x_log.durability().is_settled()) {
         return {ErrorCode::not_leader_or_follower,
-                "the new leader has not finished the truncation of its log"};
+                "the new leader has not written the checkpoints of its log yet"};
     }
     if (acks == Acks::all && x_leader.is_under_min(limits())) {
         log::AppendResult refused{ErrorCode::not_enough_replicas,

@@ -112,7 +112,11 @@ Status complete_copy(const PartitionLog& current, PartitionLog& copy) {
         log.segments().set_compaction_reach(from.segments().compaction_reach());
         TRY(list_segment(log, log.segments().begin()->first));
     }
-    copy.set_suspect(current.is_suspect());
+    if (current.is_suspect()) {
+        copy.set_suspect(true);
+    } else {
+        log.durability().trust();
+    }
     // The records tell nothing of an epoch without appends, or of a producer whose batches are deleted.
     log.producers().copy_from(from.producers());
     if (log.epochs().entries() != from.epochs().entries()) {

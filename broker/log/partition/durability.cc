@@ -412,6 +412,18 @@ void Durability::await_checkpoints() {
     }));
 }
 
+void Durability::trust() {
+    const auto& save = x_home.context().save_recovery_points;
+    if (x_life.end_suspicion() && save) {
+        ++x_unsaved_trusts;
+        save(x_home.while_alive([this] {
+            --x_unsaved_trusts;
+            x_life.wake_appends();
+            x_life.tell_progress();
+        }));
+    }
+}
+
 Status Durability::sync_all(SyncBy sync_by) {
     if (x_unsaved_epoch != kNoLimit) {
         x_unsynced.epochs |= sync_by == SyncBy::log;

@@ -44,7 +44,9 @@ class Durability {
     bool is_syncing() const { return x_is_sync_running || x_is_sync_wanted; }
     // False while the checkpoints on the disk may describe truncated records, or an earlier log of
     // this name. A crash could then hide new records or leave them unverified, so appends wait.
-    bool is_settled() const { return !x_awaits_checkpoints; }
+    bool is_cut_settled() const { return !x_awaits_checkpoints; }
+    // Appends also wait for the checkpoint of trust().
+    bool is_settled() const { return is_cut_settled() && x_unsaved_trusts == 0; }
     const UnsyncedFiles& unsynced() const { return x_unsynced; }
     bool is_synced_snapshot(std::int64_t offset) const { return !x_snapshots.contains(offset); }
 
@@ -71,6 +73,9 @@ class Durability {
     Status write_epochs();
     // The log is not settled until the checkpoints of its directory have been written.
     void await_checkpoints();
+    // Ends the suspicion of a log. Appends wait until the mark is gone from the disk, because after
+    // a crash it would discredit the only copy of them.
+    void trust();
     // Blocks. No sync may be in flight. After an error the call can be repeated.
     Status sync_all(SyncBy sync_by);
 
@@ -141,6 +146,7 @@ class Durability {
     bool x_is_sync_running = false;
     bool x_may_gather = false;  // the journal has the appends, so small writes may wait
     bool x_awaits_checkpoints = false;
+    std::uint32_t x_unsaved_trusts = 0;
     // Restarts at a higher offset that are not on the disk yet, and the synced end before them.
     std::uint32_t x_queued_restarts = 0;
     std::int64_t x_end_before_restarts = 0;

@@ -71,7 +71,7 @@ struct EarlyDeletion {
 // The changes of a compaction, of tiering and of a truncation must keep their order.
 void delete_early_if_stalled(LogParts& log, std::int64_t base_offset) {
     if (log.config().cleanup_compact || log.segments().cleaned_to() || log.tier().is_marked() ||
-        !log.durability().is_settled() || log.durability().checkpoint_limit() != kNoLimit ||
+        !log.durability().is_cut_settled() || log.durability().checkpoint_limit() != kNoLimit ||
         log.queue()->is_held()) {
         return;
     }
@@ -85,8 +85,8 @@ void delete_early_if_stalled(LogParts& log, std::int64_t base_offset) {
 void roll_for_compaction(LogParts& log, std::uint64_t bytes) {
     const Segment& active = log.segments().active();
     if (log.config().cleanup_compact && active.size() > std::max(bytes, kRolledBytesMin) &&
-        log.life().is_working() && !log.gate().is_blocked() && !log.claims().is_rewriting() &&
-        !log.truncations().is_running() && !active.damage() &&
+        log.life().is_working() && !log.life().is_paused() && log.durability().is_cut_settled() &&
+        !log.claims().is_rewriting() && !log.truncations().is_running() && !active.damage() &&
         active.base_offset() < log.segments().end_offset()) {
         (void)log.roller().roll();  // it only queues
     }

@@ -96,7 +96,7 @@ Result<bool> roll_for_upload(PartitionLog& log) {
     LogParts& parts = log.parts();
     const SegmentSet& segments = parts.segments();
     if (!may_change_segments(parts) || segments.active().base_offset() == segments.end_offset() ||
-        !log.durability().is_settled()) {
+        !log.durability().is_cut_settled()) {
         return false;
     }
     if (!is_too_old_to_stay_open(parts) &&

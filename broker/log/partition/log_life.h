@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/log/partition/log_home.h"
@@ -29,7 +30,15 @@ class LogLife {
     void end_loading() { x_is_loading = false; }
     void set_paused(bool is_paused);
     void close() { x_is_closed = true; }
-    void set_suspect(bool is_suspect) { x_is_suspect = is_suspect; }
+    void set_suspect(bool is_suspect) {
+        x_is_suspect = is_suspect;
+        x_was_suspect |= is_suspect;
+    }
+    // Returns whether the log has been suspect at any time since the last call.
+    bool end_suspicion() {
+        x_is_suspect = false;
+        return std::exchange(x_was_suspect, false);
+    }
     void set_only_replica(bool is_only) { x_is_only_replica = is_only; }
     // Notes the first failure and tells the log directory. Returns the error.
     std::unexpected<Error> take_offline(const Error& error);
@@ -58,6 +67,7 @@ class LogLife {
     bool x_is_closed = false;
     bool x_is_discarded = false;
     bool x_is_suspect = false;
+    bool x_was_suspect = false;
     bool x_is_only_replica = false;
     std::function<void()> x_observer;
     std::vector<runtime::Task> x_blocked_appends;

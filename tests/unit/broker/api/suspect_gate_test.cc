@@ -1,6 +1,7 @@
 // A replica that may have lost records, under a controller that compares no logs.
 #include <catch2/catch.hpp>
 
+#include "lib/kafka/record.h"
 #include "tests/support/lone_broker.h"
 
 namespace suspect_gate_test {
@@ -129,6 +130,39 @@ TEST_CASE("a suspect follower in the ISR is compared before our controller makes
         REQUIRE_FALSE(suspect.refuses(-1, 6));
         REQUIRE_FALSE(suspect.refuses(kLoneBrokerId, 7));
     }
+}
+
+TEST_CASE("a former suspect takes records as leader only when a crash would not mark it again") {
+    Suspect suspect(true, {{"unclean.leader.election.enable", "true", 0}});
+    LoneBroker& broker = suspect.broker;
+    broker.disk.run_until_idle();
+    REQUIRE(broker.directory->write_checkpoints());
+    replica::Partition& partition = *broker.replicas->find("t", 0);
+    const bool has_caught_up = GENERATE(false, true);
+    partition.log().set_suspect(!has_caught_up);
+    kafka::RecordBatchBuilder builder(kafka::BatchOptions{});
+    builder.add({.timestamp = broker.loop.wall_now().millis, .key = as_bytes("k")});
+    const Bytes batch = builder.build();
+    const auto takes_records = [&] {
+        return partition
+            .append({.records = batch, .leader_epoch = 5}, replica::Acks::all, [](auto) {})
+            .ok();
+    };
+
+    broker.disk.hold(broker.directory->threads().background);
+    REQUIRE_FALSE(suspect.refuses(kLoneBrokerId, 5));
+    REQUIRE_FALSE(takes_records());
+    bool is_woken = false;
+    partition.log().gate().when_open([&is_woken] { is_woken = true; });
+    broker.disk.release(broker.directory->threads().background);
+    broker.disk.run_until_idle();
+    REQUIRE(is_woken);
+    REQUIRE(takes_records());
+    broker.disk.run_until_idle();
+    broker.crash();
+    const log::PartitionLog& log = *broker.directory->find({"t", kafka::PartitionId(0)});
+    REQUIRE(log.log_end_offset() == 1);
+    REQUIRE_FALSE(log.is_suspect());
 }
 
 TEST_CASE("an unclean election from before the start of the broker does not excuse a suspect") {

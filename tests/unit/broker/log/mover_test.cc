@@ -374,6 +374,33 @@ TEST_CASE("A future log is suspect if it becomes the log before its move has end
     }
 }
 
+TEST_CASE("The only replica of a partition knows that after its move") {
+    TwoDisks world;
+    world.log().set_only_replica(true);
+    REQUIRE(world.mover->move(kId, *world.b));
+    world.run(5s);
+    REQUIRE(world.b->find(kId)->parts().life().is_only_replica());
+}
+
+TEST_CASE("A resumed move removes the mark of its suspect copy before the copy becomes the log") {
+    TwoDisks world;
+    world.copy_a_part();
+    world.start();
+    const auto is_marked = [&world] {
+        return as_text(world.files.contents("/b/" + std::string(kSuspectFile))).contains("t 0");
+    };
+    REQUIRE(is_marked());
+    std::optional<bool> was_marked;
+    world.fail_when([&](std::string_view operation, const std::string& path) {
+        if (operation == "rename" && path == "/a/t-0") {
+            was_marked = is_marked();
+        }
+        return false;
+    });
+    world.require_arrival();
+    REQUIRE(was_marked == false);
+}
+
 TEST_CASE("A start fails if it cannot store that a future log is suspect") {
     TwoDisks world;
     world.copy_a_part();
