@@ -27,13 +27,20 @@ void advise(Problems& found, std::string next, std::string cause = "") {
     found.back().cause = std::move(cause);
 }
 
+// A broker also takes a replica offline that is damaged, or that may have lost records.
+const char* offline_fault(const Broker& broker) {
+    return std::ranges::any_of(broker.directories, &LogDirectory::is_offline)
+               ? "has it in an offline log directory"
+               : "has taken it offline, and its log says why";
+}
+
 // Why replicas of the partition do not serve.
 std::string replica_faults(const ClusterState& state, const Partition& partition) {
     std::vector<std::string> faults;
     for (const std::int32_t id : partition.replicas) {
         const char* const fault = !state.brokers.at(id).is_live ? "is down"
                                   : std::ranges::count(partition.offline, id) > 0
-                                      ? "has it in an offline log directory"
+                                      ? offline_fault(state.brokers.at(id))
                                   : partition.is_out_of_sync(id) ? "runs, but is not in sync"
                                                                  : nullptr;
         if (fault != nullptr) {
@@ -189,6 +196,13 @@ void add_groups(const ClusterState& state, Problems& found) {
 std::string link_trouble(const ClusterLink& link) {
     if (const std::int64_t stopped = stopped_partitions(link); stopped > 0) {
         return counted(stopped, "stopped partition");
+    }
+    const auto stranded = std::ranges::count_if(link.topics, [](const ClusterLink::Topic& topic) {
+        return topic.late_records > 0 &&
+               kafka::link_state_of(topic.state) == kafka::LinkState::promoted;
+    });
+    if (stranded > 0) {
+        return counted(stranded, "promoted topic") + " with later records at the source";
     }
     if (!link.problems.empty()) {
         return counted(std::ssize(link.problems), "problem");

@@ -225,6 +225,18 @@ TEST_CASE_METHOD(Cluster, "A small disk is critical at its reserve") {
     REQUIRE(problems().contains("refuses producers at its reserve"));
 }
 
+TEST_CASE_METHOD(Cluster,
+                 "An offline replica is blamed on a log directory only if one is offline") {
+    metadata.topics[1].partitions[0].leader_id = -1;
+    metadata.topics[1].partitions[0].offline_replicas = {2};
+    state.take(metadata);
+    disk(2, 90, 500);
+    REQUIRE(problems_of(state).at(0).cause ==
+            "Broker 2 has taken it offline, and its log says why.");
+    disk(2, 0, -1, std::to_underlying(kafka::ErrorCode::kafka_storage_error));
+    REQUIRE(problems_of(state).at(0).cause == "Broker 2 has it in an offline log directory.");
+}
+
 TEST_CASE_METHOD(Cluster, "A hold on retention is a problem while it lasts") {
     setting(SettingsOwner::broker, "1", "millrace.retention.hold", "true");
     REQUIRE(problems().starts_with("Retention and compaction are on hold on broker 1"));

@@ -68,6 +68,20 @@ TEST_CASE_METHOD(Linked, "A cluster is not healthy while the copy of a topic is 
     REQUIRE(problems_of(state).at(0).message == "The link old has 1 paused topic.");
 }
 
+TEST_CASE_METHOD(Linked, "A cluster is not healthy while the source has writes after a promotion") {
+    link.topics[0].state = "promoted";
+    link.topics[0].late_records = GENERATE(as<std::int64_t>(), 0, kUnknown);
+    sample();
+    REQUIRE(problems_of(state).empty());
+    link.topics[0].late_records = 1;
+    sample();
+    REQUIRE(problems_of(state).at(0).message ==
+            "The link old has 1 promoted topic with later records at the source.");
+    link.topics[0].state = "failed-over";  // the source is expected to have more
+    sample();
+    REQUIRE(problems_of(state).empty());
+}
+
 TEST_CASE_METHOD(Linked, "A topic is marked as a mirror until its cut-over") {
     const auto [topic_state, mark] = GENERATE(table<std::string, json>(
         {{"mirroring", "old"}, {"promoting", "old"}, {"promoted", {}}, {"failed-over", {}}}));
