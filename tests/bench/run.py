@@ -58,7 +58,8 @@ FEATURES = {
     goals.BACKUP_RATE: backup_loads.full_rate, goals.BACKUP_TIERED: backup_loads.tiered_topics, goals.BACKUP_IDLE: backup_loads.idle,
     goals.BACKUP_SLOW: backup_loads.slow_topic, goals.BACKUP_LARGE: backup_loads.large_cuts, goals.BACKUP_DEV: backup_loads.dev_trickle,
     goals.REGISTRY: registry_loads.many_schemas}
-NEWER_THAN_BASELINE = (goals.TIER_PARTITIONS, goals.BACKUP_SLOW, goals.BACKUP_LARGE, goals.BACKUP_DEV)
+# The baseline lacks these features, and its copy-back would take a quarter of an hour for each pair.
+WITHOUT_BASELINE = (goals.LINK_BACK, goals.TIER_PARTITIONS, goals.BACKUP_SLOW, goals.BACKUP_LARGE, goals.BACKUP_DEV)
 
 
 def knows_itself(port):
@@ -319,7 +320,7 @@ class Bench:
     def baseline_rows(self):
         arguments = argparse.Namespace(**vars(self.arguments) | {"bin": self.arguments.baseline, "setting": []})
         rows = Build(arguments, self.folder / BASELINE.name).own_rows()
-        return {title: measure for title, measure in rows.items() if title not in NEWER_THAN_BASELINE}
+        return {title: measure for title, measure in rows.items() if title not in WITHOUT_BASELINE}
 
     def run_pairs(self):
         build = Build(self.arguments, self.folder)
