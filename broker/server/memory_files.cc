@@ -90,6 +90,7 @@ void MemoryFiles::distrust(const std::vector<std::size_t>& old_directories) {
     for (std::size_t index = 0; index < x_copies.size(); ++index) {
         const bool is_old = std::ranges::count(old_directories, index) > 0;
         if (std::exchange(x_copies[index].was_copied, false) || is_old) {
+            x_has_distrusted = true;  // also without logs, because a wiped directory gets them soon
             distrust(x_copies[index], is_old);
         }
     }
@@ -116,7 +117,6 @@ void MemoryFiles::distrust(Copy& copy, bool is_old) {
     for (log::PartitionLog* log : logs) {
         log->set_suspect(true);
     }
-    x_has_distrusted = true;
     copy.directory->save_checkpoints(x_life.guard([this, &copy] {
         copy.awaits_suspects = false;
         write(copy);

@@ -106,6 +106,10 @@ def old_volume(cluster, checks):
         cluster.start()
         settle(cluster, "shared", 2, {1, 2})
     checks.equal("when all disks go back, the partition is served", values(cluster, "shared"), ["old", "new1"])
+    intact.stop()
+    shutil.rmtree(intact.data)
+    intact.start()
+    checks.check("a wiped directory has its history before it gets records", (intact.data / "millrace-history").exists())
 
 
 def confirmed_write(cluster, broker):
