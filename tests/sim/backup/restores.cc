@@ -110,7 +110,7 @@ Result<RestoreStatus> Restores::restore(Cluster& target, const Command& order,
     }
     Result<RestoreStatus> status = await_restore(target, id, has_faults);
     // One of the faults fills a disk. The same order has to succeed when there is room again.
-    const bool is_refused = !status && status.error().message.contains("bytes of disk space");
+    const bool is_refused = !status && status.error().message.contains(kLackOfSpace);
     if (!has_faults || (!status && !is_refused)) {
         return status;
     }

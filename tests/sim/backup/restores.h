@@ -7,6 +7,9 @@
 
 namespace millrace::sim::backup {
 
+// Part of the problem of a restore that a full disk has refused.
+inline constexpr std::string_view kLackOfSpace = "bytes of disk space";
+
 class Restores {
  public:
     using Meanwhile = std::function<Status()>;  // runs once the order has been accepted

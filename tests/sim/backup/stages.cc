@@ -266,7 +266,10 @@ Status restore_despite_failures(Restores& restores, Cluster& origin) {
     };
     TRY(check_late_end(origin, TRY(restores.restore_topic(origin, link::kLate,
                                                           command_of(BackupAction::restore)))));
-    const std::size_t count = TRY(origin.describe()).restores.size();
+    // The scenario repeats an order that a full disk has refused, so that refusal does not count.
+    const auto count = std::ranges::count_if(TRY(origin.describe()).restores, [](const auto& one) {
+        return !one.problem.contains(kLackOfSpace);
+    });
     return count == 1 ? Status{}
                       : fail(Errc::conflict, fmt::format("one order has begun {} restores", count));
 }
