@@ -58,7 +58,7 @@ FEATURES = {
     goals.BACKUP_RATE: backup_loads.full_rate, goals.BACKUP_TIERED: backup_loads.tiered_topics, goals.BACKUP_IDLE: backup_loads.idle,
     goals.BACKUP_SLOW: backup_loads.slow_topic, goals.BACKUP_LARGE: backup_loads.large_cuts, goals.BACKUP_DEV: backup_loads.dev_trickle,
     goals.REGISTRY: registry_loads.many_schemas}
-# The baseline lacks these features, and its copy-back would take a quarter of an hour for each pair.
+# The baseline's copy-back would take a quarter of an hour for each pair. It lacks the features of the other rows.
 WITHOUT_BASELINE = (goals.LINK_BACK, goals.TIER_PARTITIONS, goals.BACKUP_SLOW, goals.BACKUP_LARGE, goals.BACKUP_DEV)
 
 
