@@ -165,10 +165,15 @@ Result<HistoryPlan> plan_history(const HistoryView& view, const HistoryInput& in
     HistoryPlan plan;
     BrokerMemory& memory =
         plan.memory = {.cluster_id = input.cluster_id, .broker_id = input.broker_id};
+    memory.restores = record.restores;
     if (input.memory && input.memory->cluster_id == input.cluster_id &&
         input.memory->broker_id == input.broker_id) {
         memory = *input.memory;
         plan.restore = judge_restore(stored, memory);
+    }
+    plan.known = memory;
+    if (const auto own = record.writes.find(input.broker_id); own != record.writes.end()) {
+        plan.known.write = std::max(memory.write, own->second);
     }
     if (input.behind_bucket && plan.restore == HistoryPlan::Restore::none) {
         plan.restore = HistoryPlan::Restore::found;

@@ -60,6 +60,9 @@ struct HistoryPlan {
 
     std::vector<zk::MultiOp> ops;  // one multi, which fails if the view is out of date
     BrokerMemory memory;           // to be stored when it has succeeded
+    // The present memory, with this broker's last write in the record. It may be stored before the
+    // multi, and ends the evidence against the old directories.
+    BrokerMemory known;
     Restore restore = Restore::none;
     EpochFloors floors;
     bool deposes_controller = false;

@@ -252,12 +252,12 @@ void HistoryWatch::write(const std::shared_ptr<Round>& round) {
         end_round();
         return;
     }
-    if (!x_has_served) {
-        x_files.distrust(plan->old_directories);
+    if (!x_has_served && x_files.distrust(plan->old_directories)) {
+        x_files.store(x_memory.emplace(plan->known));
     }
     // The reads of a start would queue behind this write, so the next round makes it.
     if (x_on_ready && round->waiting.empty() && plan->ops.size() == 1 &&
-        plan->restore == HistoryPlan::Restore::none && !x_files.has_distrusted()) {
+        plan->restore == HistoryPlan::Restore::none) {
         x_is_outdated = true;
         end_round();
         return;
@@ -297,16 +297,7 @@ void HistoryWatch::written(const Round& round, const HistoryPlan& plan) {
         x_session.renew();
         return;
     }
-    if (!x_on_ready || !x_files.has_distrusted()) {
-        end_round();
-        return;
-    }
-    // While the old file exists, a crash would make logs suspect again that have led meanwhile.
-    x_files.when_idle(at_the_latest(kStoreWait, [this, begun = x_round] {
-        if (begun == x_round) {
-            end_round();
-        }
-    }));
+    end_round();
 }
 
 void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
@@ -332,10 +323,11 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
         const std::int64_t pause_max = was_outrun ? 20 : to_millis(kRoundPause);
         run_at(x_loop.now() + std::chrono::milliseconds(x_loop.random().between(1, pause_max)));
     } else {
-        log_limited(LogLevel::warning, "broker", x_loop.now(),
-                    "reading or writing {} failed with {}; until its ACL and those of Kafka's "
-                    "znodes admit this broker, it cannot recognize a restore of the coordinators",
-                    controller::paths::kHistory, zk::name_of(error));
+        log_limited(
+            LogLevel::warning, "broker", x_loop.now(),
+            "reading or writing {} failed with {}; until its ACL and those of Kafka's "
+            "znodes admit this broker, it can miss a restore of the coordinators or of a volume",
+            controller::paths::kHistory, zk::name_of(error));
         end_round();
     }
 }

@@ -14,6 +14,8 @@ namespace millrace::broker::server {
 namespace {
 
 constexpr std::uint64_t kMemoryBytesMax = 64 << 10;
+constexpr std::uint64_t kIdle = UINT64_MAX;  // the generation that when_idle waits for
+constexpr Duration kRetryPause = 100ms;
 
 Result<controller::BrokerMemory> read_memory(runtime::FileSystem& files, const std::string& path) {
     return controller::decode_memory(TRY(files.read_file(path, kMemoryBytesMax)));
@@ -86,38 +88,37 @@ std::uint64_t MemoryFiles::sum_of_log_ends() const {
     return sum;
 }
 
-void MemoryFiles::distrust(const std::vector<std::size_t>& old_directories) {
+bool MemoryFiles::distrust(const std::vector<std::size_t>& old_directories) {
+    if (std::exchange(x_has_judged, true)) {
+        return false;
+    }
     for (std::size_t index = 0; index < x_copies.size(); ++index) {
+        Copy& copy = x_copies[index];
         const bool is_old = std::ranges::count(old_directories, index) > 0;
-        if (std::exchange(x_copies[index].was_copied, false) || is_old) {
-            x_has_distrusted = true;  // also without logs, because a wiped directory gets them soon
-            distrust(x_copies[index], is_old);
+        if ((copy.was_copied || is_old) && copy.directory->online()) {
+            distrust(copy, is_old);
         }
     }
+    return std::ranges::any_of(x_copies, &Copy::is_distrusted);
 }
 
 void MemoryFiles::distrust(Copy& copy, bool is_old) {
-    const std::vector<log::PartitionLog*> logs = copy.directory->all();
-    if (logs.empty() || std::exchange(copy.awaits_suspects, true)) {
-        return;
-    }
-    if (is_old) {
+    const bool has_logs = !copy.directory->all().empty();
+    if (has_logs && is_old) {
         log_warning(
             "log",
             "log directory {} has gone back in time, as after a restore from a snapshot: its "
             "{} is missing or older than the coordinators know. Its logs may lack acknowledged "
             "records, and are compared with their replicas",
             copy.directory->path(), kMemoryFile);
-    } else {
+    } else if (has_logs) {
         log_info("log",
                  "log directory {} is a copy. The original may have taken more records, so its "
                  "logs are compared with their replicas",
                  copy.directory->path());
     }
-    for (log::PartitionLog* log : logs) {
-        log->set_suspect(true);
-    }
-    copy.directory->save_checkpoints(x_life.guard([this, &copy] {
+    copy.is_distrusted = copy.awaits_suspects = true;
+    copy.directory->distrust(x_life.guard([this, &copy] {
         copy.awaits_suspects = false;
         write(copy);
         tell_waiting();
@@ -143,14 +144,25 @@ void MemoryFiles::write(Copy& copy) {
 }
 
 // A full disk can still serve its records, so a lack of room only leaves the older copy in place.
+// The appends of a distrusted directory wait for the file, so that write is repeated.
 void MemoryFiles::written(Copy& copy, std::int64_t number, const Status& status) {
     copy.is_writing = false;
     if (status) {
         x_stored = std::max(x_stored, copy.begun);
         copy.stored_write = number;
+        if (std::exchange(copy.is_distrusted, false)) {
+            copy.directory->end_distrust();
+        }
         x_on_stored();
     } else if (status.error().code != Errc::disk_full && status.error().code != Errc::busy) {
         copy.directory->take_offline(status.error());
+    } else if (copy.is_distrusted) {
+        copy.directory->run_after(kRetryPause, x_life.guard([this, &copy, failed = copy.begun] {
+            if (copy.begun == failed) {
+                copy.begun = 0;
+                write(copy);
+            }
+        }));
     }
     write(copy);
     tell_waiting();
@@ -162,14 +174,15 @@ void MemoryFiles::when_stored(std::function<void()> then) {
 }
 
 void MemoryFiles::when_idle(std::function<void()> then) {
-    x_waiting.emplace(UINT64_MAX, std::move(then));
+    x_waiting.emplace(kIdle, std::move(then));
     tell_waiting();
 }
 
 void MemoryFiles::tell_waiting() {
-    // A directory that is offline may never finish its write.
-    const auto is_busy = [](const Copy& copy) {
-        return (copy.is_writing || copy.awaits_suspects) && copy.directory->online();
+    // A directory that is offline may never finish its write, and a full one may never store marks.
+    const auto is_busy = [this](const Copy& copy) {
+        const bool will_write = copy.awaits_suspects && x_waiting.begin()->first != kIdle;
+        return (copy.is_writing || will_write) && copy.directory->online();
     };
     while (!x_waiting.empty() &&
            (x_waiting.begin()->first <= x_stored || std::ranges::none_of(x_copies, is_busy))) {

@@ -28,14 +28,14 @@ class MemoryFiles {
     // See HistoryInput::stored.
     std::vector<std::int64_t> stored_writes() const;
     // Makes the logs of these directories suspect, and of those that were copied since the last run.
-    // The file of each is the evidence, and stays until that is stored.
-    void distrust(const std::vector<std::size_t>& old_directories);
-    bool has_distrusted() const { return x_has_distrusted; }
+    // The file of each is the evidence, and stays until that is stored. If this returns true, the
+    // caller has to store a memory, which the appends of those directories wait for. Only the first call counts.
+    bool distrust(const std::vector<std::size_t>& old_directories);
     // It changes when a log grows.
     std::uint64_t sum_of_log_ends() const;
     // Calls then when one directory has the last memory, or when none could store it.
     void when_stored(std::function<void()> then);
-    // Calls then when no write is under way or waits for the marks of suspects.
+    // Calls then when no write is under way.
     void when_idle(std::function<void()> then);
 
  private:
@@ -44,6 +44,7 @@ class MemoryFiles {
         std::uint64_t begun = 0;  // the generation of its last write
         bool is_writing = false;
         bool was_copied = false;  // the whole directory, by a person
+        bool is_distrusted = false;
         bool awaits_suspects = false;
         std::int64_t stored_write = 0;
     };
@@ -55,7 +56,7 @@ class MemoryFiles {
     std::vector<Copy> x_copies;
     std::function<void()> x_on_stored;
     controller::BrokerMemory x_memory;
-    bool x_has_distrusted = false;
+    bool x_has_judged = false;
     std::uint64_t x_generation = 0;
     std::uint64_t x_stored = 0;  // the highest generation that a directory has
     std::multimap<std::uint64_t, std::function<void()>> x_waiting;  // by the generation needed

@@ -212,7 +212,7 @@ void CheckpointWriter::log_created(const TopicPartition& partition) {
 bool CheckpointWriter::may_describe_earlier_log(const TopicPartition& partition) const {
     const auto has_it = [&](const auto& removed) { return removed.contains(partition); };
     return has_it(x_leaving) || has_it(x_removed) || std::ranges::any_of(x_erasing, has_it) ||
-           !x_postponed.empty();
+           !x_postponed.empty() || x_held;
 }
 
 void CheckpointWriter::save_all_soon() {
@@ -229,8 +229,25 @@ void CheckpointWriter::save_all_soon() {
     }));
 }
 
-// Many logs are cut in one turn when a broker comes back: they share one file and one write.
 void CheckpointWriter::save_recovery_points(runtime::Task then) {
+    x_held ? x_held->push_back(std::move(then)) : save_and_tell(std::move(then));
+}
+
+void CheckpointWriter::save_and_hold(runtime::Task then) {
+    CHECK(!x_held);
+    x_held.emplace();
+    save_and_tell(std::move(then));
+}
+
+void CheckpointWriter::end_hold() {
+    std::vector<runtime::Task> held = std::exchange(x_held, std::nullopt).value();
+    for (runtime::Task& then : held) {
+        save_and_tell(std::move(then));
+    }
+}
+
+// Many logs are cut in one turn when a broker comes back: they share one file and one write.
+void CheckpointWriter::save_and_tell(runtime::Task then) {
     x_waiting.push_back(std::move(then));
     if (x_waiting.size() > 1) {
         return;
@@ -253,7 +270,7 @@ void CheckpointWriter::release(std::vector<runtime::Task> waiting) {
     x_runtime.loop.run_after(kCheckpointRetryPause,
                              while_working([this, waiting = std::move(waiting)]() mutable {
                                  for (runtime::Task& next : waiting) {
-                                     save_recovery_points(std::move(next));
+                                     save_and_tell(std::move(next));
                                  }
                              }));
 }

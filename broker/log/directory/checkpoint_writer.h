@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -50,11 +51,15 @@ class CheckpointWriter {
     // grows with their number, or as soon as such a new log is created.
     void log_removed(const TopicPartition& partition, std::size_t log_count);
     void log_created(const TopicPartition& partition);
-    // Whether the files on the disk may have entries of a log of this name that has left.
+    // Whether the files on the disk may have entries of a log of this name that has left, or would
+    // make a new log suspect after a crash.
     bool may_describe_earlier_log(const TopicPartition& partition) const;
     // Saves the recovery points and the other files at the end of this turn, and calls then when
     // they are durable.
     void save_recovery_points(runtime::Task then);
+    // Does the same, and makes all later calls of save_recovery_points wait for end_hold.
+    void save_and_hold(runtime::Task then);
+    void end_hold();
     // Saves a file after a pause that grows with the number of logs, as the cost does.
     void save_paced(std::string_view name, std::size_t log_count);
     // Saves where the compactions have ended. With many logs that is paced.
@@ -66,6 +71,7 @@ class CheckpointWriter {
     std::optional<std::int64_t> offset_in(std::string_view file, const PartitionLog& log) const;
     std::string text_of(std::string_view name) const;
     void written(std::string_view name, const Status& status);
+    void save_and_tell(runtime::Task then);
     void release(std::vector<runtime::Task> waiting);
     // Wraps work so that it does nothing once the directory has stopped working.
     runtime::Task while_working(runtime::Task work);
@@ -78,6 +84,7 @@ class CheckpointWriter {
     std::set<std::string_view> x_postponed;            // files that wait for a descriptor
     std::vector<runtime::Task> x_waiting;              // for the recovery points of this turn
     bool x_saves_all = false;                          // at the end of this turn
+    std::optional<std::vector<runtime::Task>> x_held;  // present during a hold
     std::set<std::string_view> x_pacing;
     // The entries of each leaving log by file name. Logs of the same name leave in order.
     std::multimap<TopicPartition, std::map<std::string_view, std::int64_t>> x_leaving;

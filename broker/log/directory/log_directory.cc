@@ -395,6 +395,17 @@ void LogDirectory::save_checkpoints(runtime::Task then) {
     x_state->checkpoints().save_recovery_points(std::move(then));
 }
 
+void LogDirectory::distrust(runtime::Task then) {
+    for (PartitionLog* log : all()) {
+        log->set_suspect(true);
+    }
+    x_state->checkpoints().save_and_hold(std::move(then));
+}
+
+void LogDirectory::end_distrust() {
+    x_state->checkpoints().end_hold();
+}
+
 void LogDirectory::save_compaction() {
     if (x_state->is_working()) {
         x_state->checkpoints().save_compaction(log_count());

@@ -118,6 +118,10 @@ class LogDirectory {
     void save_compaction();
     // Calls then when the checkpoints are on the disk; never when the directory fails or is closed before.
     void save_checkpoints(runtime::Task then);
+    // A file of the owner shows that records may be missing. Makes all logs suspect, and calls then when that is stored.
+    // Until end_distrust says that the file is replaced, a crash would repeat this, so no log takes appends as a leader.
+    void distrust(runtime::Task then);
+    void end_distrust();
     // Writes the checkpoints now. Blocks shortly.
     Status write_checkpoints();
     // Flushes and closes every log, writes checkpoints and the clean shutdown marker, then gives the lock back. Blocks. An

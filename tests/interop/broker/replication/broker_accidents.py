@@ -24,6 +24,7 @@ SETTINGS = ["min.insync.replicas=1", "auto.leader.rebalance.enable=false", "zook
             "replica.lag.time.max.ms=3000", "log.segment.bytes=100", "log.cleaner.backoff.ms=200"]
 SECONDS = 25
 ALARM = "has gone back in time"
+HISTORY = "/cluster/millrace_history"
 
 
 def settle(cluster, topic, leader, isr):
@@ -86,7 +87,12 @@ def old_volume(cluster, checks):
     intact.stop()
     restored.stop()
     restore(restored.data)
-    restored.start().kill()
+    # The file that shows the loss has to be replaced without the help of the coordinators.
+    cluster.shell("setAcl", HISTORY, "world:anyone:ra")
+    restored.start()
+    write(cluster, "single", "new1")
+    restored.kill()
+    cluster.shell("setAcl", HISTORY, "world:anyone:cdrwa")
     restored.start()
     settle(cluster, "single", 2, {2})
     settle(cluster, "beside", 2, {2})
@@ -109,11 +115,12 @@ def old_volume(cluster, checks):
     intact.stop()
     shutil.rmtree(intact.data)
     intact.start()
+    create(cluster, "fresh", 1)
     checks.check("a wiped directory has its history before it gets records", (intact.data / "millrace-history").exists())
 
 
 def confirmed_write(cluster, broker):
-    history = json.loads(re.search(r'\{.*"writes".*\}', cluster.shell("get", "/cluster/millrace_history"))[0])
+    history = json.loads(re.search(r'\{.*"writes".*\}', cluster.shell("get", HISTORY))[0])
     return next(entry["stored"][0] for entry in history["writes"] if entry["broker"] == broker.id)
 
 

@@ -114,6 +114,24 @@ TEST_CASE("a log directory is old if it lacks a number that it is known to have 
     REQUIRE(old_of({6, 6}).empty());
 }
 
+TEST_CASE("the known memory ends the evidence against a directory without a write of the record") {
+    Rounds rounds;
+    rounds.run(1, {.stored = {0}});
+    const BrokerMemory first = rounds.memories.at(1);
+    rounds.run(1, {.stored = {1}});
+    rounds.run(1, {.stored = {2}});
+    rounds.memories.at(1) = first;
+    if (GENERATE(false, true)) {
+        rounds.memories.clear();
+    }
+    const HistoryPlan old = *rounds.plan(1, {.stored = {1}});
+    REQUIRE(old.old_directories.size() == 1);
+    rounds.memories[1] = old.known;
+    const HistoryPlan next = *rounds.plan(1, {.stored = {old.known.write}});
+    REQUIRE(next.old_directories.empty());
+    REQUIRE(next.restore == Restore::none);
+}
+
 TEST_CASE("after a restore one multi raises all numbers, holds retention and ends the term") {
     Rounds rounds;
     rounds.zk.put(kDefaults, encode_config({{"log.retention.ms", "5"}}));
