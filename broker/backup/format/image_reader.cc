@@ -3,10 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "broker/backup/format/pack.h"
 
 namespace millrace::broker::archive {
+namespace {
+
+constexpr std::ptrdiff_t kSmallPiecesAhead = 4;
+
+}  // namespace
 
 Job<SharedBytes> ImageReader::next() {
     const std::int64_t end = restored_end(*x_image);
@@ -76,8 +82,21 @@ Job<SharedBytes> ImageReader::next_piece() {
         x_offset = x_image->uploaded_end;
         co_return SharedBytes();
     }
+    const auto is_in_block = [this](const Piece& piece) {
+        return x_blocks != nullptr && PieceBlocks::is_small(piece);
+    };
+    if (is_in_block(*at)) {
+        const auto ahead = std::span(at, pieces.end()) | std::views::take(kSmallPiecesAhead + 1);
+        for (const Piece& piece : ahead | std::views::filter(is_in_block)) {
+            x_blocks->read_ahead(x_id.topic_id, piece);
+        }
+        const SharedBytes bytes = CO_TRY(co_await x_blocks->read(x_id.topic_id, *at));
+        if (!bytes.empty()) {
+            co_return take_batches(bytes, std::min(at->end_offset, x_image->end_offset));
+        }
+    }
     Future<SharedBytes> answer = x_ahead ? *std::exchange(x_ahead, std::nullopt) : request(*at);
-    if (std::next(at) != pieces.end()) {
+    if (std::next(at) != pieces.end() && !is_in_block(*std::next(at))) {
         x_ahead = request(*std::next(at));
     }
     const SharedBytes bytes = CO_TRY(co_await answer);

@@ -2,15 +2,21 @@
 #pragma once
 
 #include "broker/backup/format/image_rules.h"
+#include "broker/backup/format/piece_blocks.h"
 #include "broker/backup/format/tiered_part.h"
 
 namespace millrace::broker::archive {
 
 class ImageReader {
  public:
-    // It begins with the batch that holds the offset, or with the next one.
-    ImageReader(Backup backup, const PartitionId& id, Shared<Image> image, std::int64_t offset)
-        : x_backup(std::move(backup)), x_id(id), x_image(std::move(image)), x_offset(offset) {}
+    // It begins with the batch that holds the offset, or with the next one. The blocks may be null.
+    ImageReader(Backup backup, const PartitionId& id, Shared<Image> image, std::int64_t offset,
+                std::shared_ptr<PieceBlocks> blocks = nullptr)
+        : x_backup(std::move(backup)),
+          x_id(id),
+          x_image(std::move(image)),
+          x_offset(offset),
+          x_blocks(std::move(blocks)) {}
 
     // Returns whole, verified batches, and none at the end. After an error the reader is unusable.
     Job<SharedBytes> next();
@@ -25,6 +31,7 @@ class ImageReader {
     PartitionId x_id;
     Shared<Image> x_image;
     std::int64_t x_offset;
+    std::shared_ptr<PieceBlocks> x_blocks;
     std::optional<TieredPart> x_tiered;
     std::optional<std::pair<bucket::Stamp, bucket::SegmentIndex>> x_index;
     std::optional<Future<SharedBytes>> x_ahead;  // the piece behind the last one

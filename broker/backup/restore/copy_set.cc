@@ -24,6 +24,7 @@ void add_commits(CopyPlan& plan, const std::vector<kafka::PreparedCommit>& commi
 void CopySet::clear() {
     x_copies.clear();
     x_sources.clear();
+    x_blocks.clear();
 }
 
 void CopySet::drop_unused() {
@@ -33,6 +34,7 @@ void CopySet::drop_unused() {
     };
     std::erase_if(x_copies, is_unused);
     std::erase_if(x_sources, is_unused);
+    std::erase_if(x_blocks, [](const auto& entry) { return entry.second.use_count() == 1; });
     x_timer = x_sources.empty()
                   ? runtime::TimerId::none
                   : x_context.loop().run_after(kUnusedTimeMax, [this] { drop_unused(); });
@@ -93,6 +95,7 @@ void CopySet::follow_topic(const CopyPlan& common, const archive::Topic& topic,
                              ? std::make_shared<const archive::Image>()
                              : topic.partitions.begin()[index];
             plan.lost = plan.image->end_offset > 0 ? lost_in(lost, plan.source) : LostRanges();
+            plan.blocks->expect(*plan.image);
             plan.leader_epoch = epoch;
             plan.excluded = excluded;
             plan.stays_mirror = !plan.is_renamed() && is_mirror(topic);
@@ -117,6 +120,9 @@ Result<kafka::CopyReport> CopySet::follow(BytesView body, const kafka::RestoreOr
         CopyPlan common{.backup = TRY(source_backup(x_context, restore.source)),
                         .epoch_floor = restore.epoch_floor,
                         .adopts_tiered = restore.adopts_tiered};
+        std::shared_ptr<archive::PieceBlocks>& blocks = x_blocks[restore.source];
+        common.blocks = blocks =
+            blocks ? blocks : std::make_shared<archive::PieceBlocks>(common.backup);
         common.cut = TRY(cut_of(common.backup, restore));
         const archive::Cut* cut = common.cut.get();
         for (const Restore::Topic& wanted : restore.topics) {

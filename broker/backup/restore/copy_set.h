@@ -40,6 +40,7 @@ class CopySet {
     CopyTurns x_turns;
     std::map<std::string, Source> x_sources;  // by CutPart::key
     std::map<archive::PartitionId, Copy> x_copies;
+    std::map<std::string, std::shared_ptr<archive::PieceBlocks>> x_blocks;  // by the source's id
     runtime::TimerId x_timer = runtime::TimerId::none;
 };
 

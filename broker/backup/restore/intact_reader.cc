@@ -35,11 +35,11 @@ LostRanges lost_in(const LostRanges& ranges, const archive::PartitionId& id) {
 jobs::Job<SharedBytes> IntactReader::next() {
     for (;;) {
         if (!x_reader && x_lost.empty()) {
-            x_reader.emplace(x_backup, x_id, x_image, x_offset);
+            x_reader.emplace(x_backup, x_id, x_image, x_offset, x_blocks);
         } else if (!x_reader) {
             const auto before = std::make_shared<archive::Image>(*x_image);
             before->end_offset = x_lost.front().from;
-            x_reader.emplace(x_backup, x_id, before, x_offset);
+            x_reader.emplace(x_backup, x_id, before, x_offset, x_blocks);
         }
         SharedBytes batches = CO_TRY(co_await x_reader->next());
         if (!batches.empty() || x_lost.empty()) {

@@ -15,12 +15,14 @@ LostRanges lost_in(const LostRanges& ranges, const archive::PartitionId& id);
 class IntactReader {
  public:
     IntactReader(archive::Backup backup, const archive::PartitionId& id,
-                 archive::Shared<archive::Image> image, const LostRanges& lost, std::int64_t offset)
+                 archive::Shared<archive::Image> image, const LostRanges& lost, std::int64_t offset,
+                 std::shared_ptr<archive::PieceBlocks> blocks = nullptr)
         : x_backup(std::move(backup)),
           x_id(id),
           x_image(std::move(image)),
           x_lost(lost_in(lost, id)),
-          x_offset(std::max(offset, x_image->start_offset)) {}
+          x_offset(std::max(offset, x_image->start_offset)),
+          x_blocks(std::move(blocks)) {}
 
     // As ImageReader::next.
     jobs::Job<SharedBytes> next();
@@ -33,6 +35,7 @@ class IntactReader {
     archive::Shared<archive::Image> x_image;
     LostRanges x_lost;      // those that have not been passed
     std::int64_t x_offset;  // where the present reader has begun
+    std::shared_ptr<archive::PieceBlocks> x_blocks;
     std::optional<archive::ImageReader> x_reader;
 };
 

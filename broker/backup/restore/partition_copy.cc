@@ -130,7 +130,7 @@ Job<> PartitionCopy::await_adoption() {
 Job<> PartitionCopy::copy_records() {
     const std::int64_t own_end = CO_TRY(co_await wait_until_open())->log().log_end_offset();
     IntactReader reader(x_plan.backup, x_plan.source, x_plan.image, x_plan.lost,
-                        std::max(own_end, x_start));
+                        std::max(own_end, x_start), x_plan.blocks);
     std::deque<std::int64_t> ends;
     for (;;) {
         SharedBytes batches = CO_TRY(co_await reader.next());

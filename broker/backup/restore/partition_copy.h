@@ -21,6 +21,7 @@ struct CopyPlan {
     // These two tell __consumer_offsets which topics are left out.
     Shared<archive::Cut> cut = nullptr;
     std::set<std::string> excluded = {};
+    std::shared_ptr<archive::PieceBlocks> blocks = nullptr;
 
     bool is_renamed() const { return topic_id != source.topic_id; }
 };
