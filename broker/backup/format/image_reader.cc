@@ -85,21 +85,25 @@ Job<SharedBytes> ImageReader::next_piece() {
     const auto is_in_block = [this](const Piece& piece) {
         return x_blocks != nullptr && PieceBlocks::is_small(piece);
     };
-    if (is_in_block(*at)) {
-        const auto ahead = std::span(at, pieces.end()) | std::views::take(kSmallPiecesAhead + 1);
-        for (const Piece& piece : ahead | std::views::filter(is_in_block)) {
-            x_blocks->read_ahead(x_id.topic_id, piece);
-        }
-        const SharedBytes bytes = CO_TRY(co_await x_blocks->read(x_id.topic_id, *at));
-        if (!bytes.empty()) {
-            co_return take_batches(bytes, std::min(at->end_offset, x_image->end_offset));
-        }
+    std::optional<Future<SharedBytes>> answer = std::exchange(x_ahead, std::nullopt);
+    if (!answer && !is_in_block(*at)) {
+        answer = request(*at);
     }
-    Future<SharedBytes> answer = x_ahead ? *std::exchange(x_ahead, std::nullopt) : request(*at);
+    const auto ahead = std::span(at, pieces.end()) | std::views::take(kSmallPiecesAhead + 1);
+    for (const Piece& piece : ahead | std::views::filter(is_in_block)) {
+        x_blocks->read_ahead(x_id.topic_id, piece);
+    }
     if (std::next(at) != pieces.end() && !is_in_block(*std::next(at))) {
         x_ahead = request(*std::next(at));
     }
-    const SharedBytes bytes = CO_TRY(co_await answer);
+    if (!answer) {
+        const SharedBytes shared = CO_TRY(co_await x_blocks->read(x_id.topic_id, *at));
+        if (!shared.empty()) {
+            co_return take_batches(shared, std::min(at->end_offset, x_image->end_offset));
+        }
+        answer = request(*at);
+    }
+    const SharedBytes bytes = CO_TRY(co_await *answer);
     auto checked = x_backup.store().compute<void>(
         [bytes, piece = *at] { return check_piece(piece, bytes.view()); });
     CO_TRY(about_object(x_backup.keys().records(x_id.topic_id, object_of(*at), at->is_shared),

@@ -19,7 +19,8 @@ std::shared_ptr<PieceBlocks::Block> PieceBlocks::block_of(const kafka::Uuid& top
                                                           const Piece& piece) {
     const Place place{object_of(piece), piece.position - piece.position % kBlockBytes};
     const auto [at, is_new] = x_blocks.try_emplace(place);
-    if (!is_new && (!at->second->bytes || *at->second->bytes)) {
+    const std::uint64_t own_end = std::uint64_t{piece.position} + piece.size;
+    if (!is_new && own_end <= at->second->end && (!at->second->bytes || *at->second->bytes)) {
         return at->second;
     }
     const auto block = at->second = std::make_shared<Block>();
@@ -30,12 +31,11 @@ std::shared_ptr<PieceBlocks::Block> PieceBlocks::block_of(const kafka::Uuid& top
         x_blocks.erase(x_by_age.front());
         x_by_age.pop_front();
     }
-    const std::uint64_t end =
-        std::max<std::uint64_t>(x_ends[place.first], std::uint64_t{piece.position} + piece.size);
+    block->end = std::clamp<std::uint64_t>(x_ends[place.first], own_end,
+                                           std::uint64_t{place.second} + kBlockBytes + kSizeMax);
     x_backup.store().store().get_range(
         x_backup.keys().records(topic_id, place.first, piece.is_shared),
-        {place.second, std::min<std::uint64_t>(end - place.second, kBlockBytes + kSizeMax)},
-        [block](Result<SharedBytes> bytes) {
+        {place.second, block->end - place.second}, [block](Result<SharedBytes> bytes) {
             block->bytes = std::move(bytes);
             for (const auto& then : std::exchange(block->waiting, {})) {
                 then({});
@@ -53,12 +53,13 @@ Job<SharedBytes> PieceBlocks::read(kafka::Uuid topic_id, Piece piece) {
     if (!block->bytes) {
         CO_TRY(co_await Future<>([&](const auto& done) { block->waiting.emplace_back(done); }));
     }
-    const SharedBytes bytes = CO_TRY(if_intact(*block->bytes)).value_or(SharedBytes());
-    const std::size_t position = piece.position % kBlockBytes;
-    if (position + piece.size > bytes.size()) {
-        co_return SharedBytes();
+    const Result<SharedBytes>& bytes = *block->bytes;
+    if (!bytes) {
+        // The fault may lie in the bytes of other pieces.
+        const bool may_be_beside = is_damage(bytes.error()) || bytes.error().code == Errc::io_error;
+        co_return may_be_beside ? Result<SharedBytes>(SharedBytes()) : bytes;
     }
-    const BytesView own = bytes.view().subspan(position, piece.size);
+    const BytesView own = bytes->view().subspan(piece.position % kBlockBytes, piece.size);
     co_return check_piece(piece, own) ? SharedBytes::copy_of(own) : SharedBytes();
 }
 

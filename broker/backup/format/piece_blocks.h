@@ -19,7 +19,8 @@ class PieceBlocks {
 
     explicit PieceBlocks(Backup backup) : x_backup(std::move(backup)) {}
 
-    // Notes the pieces that will be read. No request goes beyond the last of them in its object.
+    // Notes the pieces that will be read. No request goes beyond the last of them in its object,
+    // because the store refuses a range that passes the end.
     void expect(const Image& image);
     // Begins to read the block of a small piece, unless that has been done.
     void read_ahead(const kafka::Uuid& topic_id, const Piece& piece);
@@ -30,6 +31,7 @@ class PieceBlocks {
  private:
     using Place = std::pair<ObjectId, std::uint32_t>;  // with the position of the block
     struct Block {
+        std::uint64_t end = 0;  // in the object
         std::optional<Result<SharedBytes>> bytes;
         std::vector<std::function<void(Status)>> waiting;
     };

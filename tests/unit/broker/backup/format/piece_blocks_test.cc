@@ -26,11 +26,12 @@ struct PackInBucket {
                                     .checksum = wire::crc32c(own)});
             pack.append_range(own);
         }
-        blocks.expect(image);
     }
-    void store() { files.put("/bucket/" + backup.keys().records({}, {1, 0}, true), pack); }
+    std::string path() const { return "/bucket/" + backup.keys().records({}, {1, 0}, true); }
+    void store() { files.put(path(), pack); }
     // Reads all pieces at once, and returns how many of them it got.
     int read_all() {
+        blocks.expect(image);
         int found = 0;
         jobs::Jobs reads;
         for (const Piece& piece : image.pieces) {
@@ -80,6 +81,23 @@ TEST_CASE("A block gives no piece that is altered or cut off, and is asked for a
     bucket.pack = whole;
     bucket.store();
     REQUIRE(bucket.read_all() == 1'000 - 1);
+}
+
+TEST_CASE("A block is read again for pieces that were not expected at first") {
+    PackInBucket bucket;
+    bucket.store();
+    const Image all = bucket.image;
+    bucket.image.pieces.resize(10);
+    REQUIRE(bucket.read_all() == 10);
+    bucket.image = all;
+    REQUIRE(bucket.read_all() == 1'000);
+}
+
+TEST_CASE("An unreadable byte of a block is no error of its other pieces") {
+    PackInBucket bucket;
+    bucket.store();
+    bucket.files.make_unreadable(bucket.path(), 0);
+    REQUIRE(bucket.read_all() == 1'000 - 82);
 }
 
 }  // namespace piece_blocks_test
