@@ -82,15 +82,22 @@ void evict_file(int descriptor) {
     (void)::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
 }
 
-// Evicts the files below a directory, as far as they can be opened.
-void evict_tree(const std::string& directory) {
+// Each file also keeps the error of a failed write until a call on that file has reported it, which
+// syncfs does not. The first sync of the next process would fail with it.
+void take_error_and_evict(int descriptor) {
+    (void)::sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE);
+    evict_file(descriptor);
+}
+
+// Visits the files below a directory, as far as they can be opened.
+void visit_files(const std::string& directory, void (*visit)(int descriptor)) {
     namespace fs = std::filesystem;
     std::error_code error;
     fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
                                         error);
     for (; at != fs::end(at); at.increment(error)) {
         if (at->is_regular_file(error)) {
-            evict_file(OwnedDescriptor(::open(at->path().c_str(), O_RDONLY | O_CLOEXEC)).get());
+            visit(OwnedDescriptor(::open(at->path().c_str(), O_RDONLY | O_CLOEXEC)).get());
         }
     }
 }
@@ -333,6 +340,12 @@ class PosixVolume final : public Volume {
           x_path(std::move(path)),
           x_is_reliable(has_reliable_syncfs(x_directory.get()) &&
                         is_on_one_file_system(x_directory.get(), x_path)) {}
+    // Before this, a sync of one of the files may still need its error.
+    ~PosixVolume() override {
+        if (x_has_failed) {
+            visit_files(x_path, take_error_and_evict);
+        }
+    }
 
     // The fsync fails on a file system that has shut itself down, where syncfs may do nothing and succeed.
     Status sync() override {
@@ -340,7 +353,8 @@ class PosixVolume final : public Volume {
         if (::syncfs(x_directory.get()) < 0 ||
             retry_interrupted([&] { return ::fsync(x_directory.get()); }) < 0) {
             const int cause = errno;
-            evict_tree(x_path);  // the error does not say which files it concerns
+            x_has_failed = true;
+            visit_files(x_path, evict_file);  // the error does not say which files it concerns
             return fail_file_errno(cause, "sync the file system of", x_path);
         }
         return {};
@@ -363,6 +377,7 @@ class PosixVolume final : public Volume {
     OwnedDescriptor x_directory;
     std::string x_path;
     bool x_is_reliable;
+    bool x_has_failed = false;
 };
 
 class PosixFileSystem final : public FileSystem,

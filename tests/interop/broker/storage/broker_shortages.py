@@ -103,7 +103,7 @@ def check_failed_sync(checks, binaries, partitions, message):
             disk.remount()
             served = served_after_start()
         checks.equal("after a restart it serves only the record that is on the disk", served, [0])
-        checks.check("it acknowledges another record", is_acknowledged(broker, 2))
+        checks.check("it acknowledges another record", is_acknowledged(broker, 2), broker.log_text())
         broker.stop()
         disk.remount()
         checks.equal("the acknowledged records are there without the page cache", served_after_start(), [0, 2])
