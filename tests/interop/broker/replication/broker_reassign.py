@@ -13,7 +13,8 @@ import tempfile
 from harness.java_tools import JavaTools
 from harness.kafka_cluster import PARTITIONS, PROGRESS_SECONDS, Cluster
 from harness.kafka_servers import Checks, RecordLoad, kafka_jars, kafka_logging, require
-from harness.waiting import holds_within
+from harness.servers.plain_cluster import partitions_of
+from harness.waiting import eventually, holds_within
 from harness.zk_servers import SKIPPED
 
 TOPIC = "moving"
@@ -74,6 +75,10 @@ def hold_and_release(mover):
     mover.expect("the throttle holds it", listed, "adding: 2.")
     mover.checks.equal("ours lists the same", mover.reassign(mover.by_ours, "--list"), listed)
     mover.checks.equal("and verifies the same", mover.reassign(mover.by_ours, "--verify"), mover.reassign(mover.by_java, "--verify"))
+    # Each tool asks any broker, and the brokers learn of the move one by one.
+    for broker in mover.cluster.brokers:
+        eventually(lambda asked=broker: all(len(partition["replica_nodes"]) == 3 for partition in partitions_of(asked, TOPIC)),
+                   PROGRESS_SECONDS, what=f"broker {broker.id} knows of the move")
     describe = ("kafka-topics.sh", "--describe", "--topic", TOPIC)
     # But for the first line: Java shows the topic's settings in no order.
     shown = [tool(*describe)[1].split("\n", 1)[1] for tool in (mover.by_ours, mover.by_java)]
