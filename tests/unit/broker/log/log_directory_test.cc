@@ -242,6 +242,23 @@ TEST_CASE("A deleted log stays in the checkpoints until its directory has been r
     }
 }
 
+TEST_CASE("A former suspect takes no appends until the distrust of its directory has ended") {
+    World world;
+    auto directory = open(world);
+    directory->start();
+    PartitionLog* log = *directory->create(partition_of("t"), std::nullopt);
+    std::string marks;
+    directory->distrust([&] { marks = text_of(world, std::string(kSuspectFile)); });
+    world.settle();
+    REQUIRE(marks == "0\n1\nt 0 0\n");
+    log->durability().trust();
+    world.settle();
+    REQUIRE(log->gate().is_blocked());
+    directory->end_distrust();
+    world.settle();
+    REQUIRE_FALSE(log->gate().is_blocked());
+}
+
 TEST_CASE("A folder left by an unfinished deletion is removed") {
     World world;
     world.files.put("/logs/t-0.0123456789abcdef0123456789abcdef-delete/x", Bytes(1));
