@@ -60,10 +60,10 @@ def faults(binaries):
         check(aged, "before the changes")
         ledger, user = aged.ledger, next(iter(aged.ledger.passwords))
 
-        # One replica loses a closed segment. Readers skip the gap without an error.
+        # One replica loses a closed segment, and the list that would make it repair that. Readers skip the gap without an error.
         aged.nodes.stop(2)
         lost = aged.nodes.segments(2, "transfers-1")[1]
-        for file in lost.parent.glob(f"{lost.stem}.*"):
+        for file in [*lost.parent.glob(f"{lost.stem}.*"), lost.with_name("millrace-segments")]:
             file.unlink()
         aged.nodes.start(2)
         aged.settle()
