@@ -68,6 +68,8 @@ class HistoryWatch {
     void write(const std::shared_ptr<Round>& round);
     void written(const Round& round, const controller::HistoryPlan& plan);
     void failed(zk::ErrorCode error, bool has_found_restore);
+    void denied(std::string_view path);
+    void repeat_round(Duration pause_max);
     void end_round();
     void stored();
     void watch_appends(std::uint64_t last_sum);

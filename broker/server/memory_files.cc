@@ -6,6 +6,7 @@
 
 #include "broker/log/format/checkpoints.h"
 #include "lib/base/collections.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 #include "lib/runtime/file_origins.h"
 
@@ -157,6 +158,9 @@ void MemoryFiles::written(Copy& copy, std::int64_t number, const Status& status)
     } else if (status.error().code != Errc::disk_full && status.error().code != Errc::busy) {
         copy.directory->take_offline(status.error());
     } else if (copy.is_distrusted) {
+        log_limited(LogLevel::warning, "log", copy.directory->runtime().loop.now(),
+                    "{}; the partitions of {} take no writes until {} is stored",
+                    status.error().message, copy.directory->path(), kMemoryFile);
         copy.directory->run_after(kRetryPause, x_life.guard([this, &copy, failed = copy.begun] {
             if (copy.begun == failed) {
                 copy.begun = 0;
