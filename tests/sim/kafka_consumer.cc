@@ -82,7 +82,11 @@ class PartitionReader {
             return true;
         }
         if (error != ErrorCode::none) {
-            if (error == ErrorCode::offset_out_of_range && !std::exchange(x_reported, true)) {
+            // A deposed leader lacks what its successor has served. The fetch is repeated, so a
+            // real loss is reported when the true leader answers.
+            if (error == ErrorCode::offset_out_of_range &&
+                !x_workload.is_outdated(x_cluster.view(), x_partition) &&
+                !std::exchange(x_reported, true)) {
                 x_world.violation(
                     fmt::format("offset {} of partition {} was read up to, and is "
                                 "out of range now",

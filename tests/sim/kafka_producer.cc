@@ -198,11 +198,6 @@ class IdempotentProducerProgram : public ProducerProgram {
         std::shared_ptr<const Bytes> bytes;
         Instant made;
     };
-    // The leader that a batch was sent to, as the metadata named it.
-    struct Target {
-        kafka::BrokerId broker = kafka::kNoBroker;
-        kafka::LeaderEpoch epoch = kafka::kNoLeaderEpoch;
-    };
     struct Lane {
         std::deque<Batch> open;  // not acknowledged, in order
         std::size_t sent = 0;    // that many of them are under way
@@ -210,7 +205,6 @@ class IdempotentProducerProgram : public ProducerProgram {
         bool is_known = false;
         bool failed = false;  // what is under way is waited for, then all of it goes again
         std::int32_t next_sequence = 0;
-        Target acknowledged_by;  // the newest leader that has acknowledged a batch
     };
 
     void ask_id() {
@@ -267,18 +261,15 @@ class IdempotentProducerProgram : public ProducerProgram {
                 return;
             }
             const Batch& batch = lane.open[lane.sent++];
-            const auto& known = x_cluster.view()
-                                    .topic(std::string(kTopic))
-                                    ->partitions.at(kafka::PartitionId(partition));
-            const Target target{known.leader, known.leader_epoch};
+            const bool was_deposed = x_workload.is_outdated(x_cluster.view(), partition);
             send(*client, partition, -1, batch.bytes,
-                 [this, partition, id = batch.id, target](std::optional<Answered> answer) {
-                     answered(partition, id, target, answer);
+                 [this, partition, id = batch.id, was_deposed](std::optional<Answered> answer) {
+                     answered(partition, id, was_deposed, answer);
                  });
         }
     }
 
-    void answered(std::int32_t partition, KafkaHistory::BatchId id, Target target,
+    void answered(std::int32_t partition, KafkaHistory::BatchId id, bool was_deposed,
                   std::optional<Answered> answer) {
         Lane& lane = x_lanes[partition];
         --lane.sent;
@@ -288,9 +279,6 @@ class IdempotentProducerProgram : public ProducerProgram {
             x_workload.answered(x_name, lane.open.front().made);
             lane.open.pop_front();
             lane.is_known = true;
-            if (target.epoch >= lane.acknowledged_by.epoch) {
-                lane.acknowledged_by = target;
-            }
             --x_workload.outstanding[x_name];
         } else {
             // Behind a failed batch the others fail too; they may only succeed when it was there all the time.
@@ -304,8 +292,7 @@ class IdempotentProducerProgram : public ProducerProgram {
             // again, so a real gap is still reported once the metadata is current.
             const bool is_from_deposed_leader =
                 is_gap && answer->error == ErrorCode::out_of_order_sequence_number &&
-                target.broker != lane.acknowledged_by.broker &&
-                target.epoch < lane.acknowledged_by.epoch;
+                (was_deposed || x_workload.is_outdated(x_cluster.view(), partition));
             if (is_gap && !is_from_deposed_leader) {
                 x_world.violation(fmt::format("lost: the next batch of {} in partition {} got {}",
                                               x_life, partition, kafka::name_of(answer->error)));

@@ -56,6 +56,8 @@ struct KafkaWorkload {
     std::set<kafka::BrokerId> knows_queue_settings;
     // By partition: retention or DeleteRecords has ordered the deletion of the records below it.
     std::map<std::int32_t, std::int64_t> deletable_end;
+    // By partition: the highest epoch in which a broker has led, and that broker.
+    std::map<std::int32_t, std::pair<std::int32_t, kafka::BrokerId>> latest_leaders;
     std::set<std::int32_t> reassigned;  // partitions that were ordered to move to other brokers
     // When the latest request of a client that was answered with success was sent.
     std::map<std::string, Instant> answered_since;
@@ -68,6 +70,13 @@ struct KafkaWorkload {
     void answered(const std::string& client, Instant begun) {
         Instant& since = answered_since[client];
         since = std::max(since, begun);
+    }
+    // Whether a client's view fails to name the broker that has led in the highest epoch.
+    bool is_outdated(const kafka::ClusterView& view, std::int32_t partition) const {
+        const auto latest = latest_leaders.find(partition);
+        return latest != latest_leaders.end() &&
+               latest->second.second !=
+                   view.leader({std::string(kTopic), kafka::PartitionId(partition)});
     }
     bool has_one_replica() const { return replicas == 1 && !gains_replicas; }
     void allow_deletion(std::int32_t partition, std::int64_t end) {

@@ -73,11 +73,14 @@ void ReplicaChecks::note_starts(const std::string& machine, broker::server::Node
         x_reported_losses.look(machine, node);
     }
     x_tiered_starts.look(machine, *node.replicas(), x_rewinding);
-    if (!x_removals.has_retention()) {
-        return;
-    }
     for (std::int32_t number = 0; number < kPartitions; ++number) {
-        if (Partition* partition = node.replicas()->find(kTopic, number)) {
+        Partition* const partition = node.replicas()->find(kTopic, number);
+        if (partition != nullptr && partition->leads()) {
+            auto& latest = x_workload.latest_leaders[number];
+            latest = std::max(
+                latest, {partition->leadership().leader_epoch, kafka::BrokerId(node.broker_id())});
+        }
+        if (partition != nullptr && x_removals.has_retention()) {
             x_removals.starts_at(machine, number, partition->log());
         }
     }

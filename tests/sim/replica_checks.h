@@ -18,9 +18,11 @@ namespace millrace::sim {
 
 class ReplicaChecks {
  public:
-    // The world and the removal checks, which are told what is committed, outlive these checks.
-    ReplicaChecks(World& world, RemovalChecks& removals)
+    // The arguments outlive these checks. The workload is told the leaders, and the removal checks
+    // are told what is committed.
+    ReplicaChecks(World& world, KafkaWorkload& workload, RemovalChecks& removals)
         : x_world(world),
+          x_workload(workload),
           x_removals(removals),
           x_tiered_starts(world),
           x_accidents(make_accidents(world)) {}
@@ -68,6 +70,7 @@ class ReplicaChecks {
               const std::string& machine);
 
     World& x_world;
+    KafkaWorkload& x_workload;
     RemovalChecks& x_removals;
     TieredStarts x_tiered_starts;
     ReportedLosses x_reported_losses{x_world};

@@ -37,7 +37,7 @@ class Scenario {
           x_zk([this](std::string what) { x_world.violation(std::move(what)); }, options.ensemble),
           x_kafka([this](std::string what) { x_world.violation(std::move(what)); }),
           x_removals(x_world, x_kafka),
-          x_replica_checks(x_world, x_removals),
+          x_replica_checks(x_world, x_kafka, x_removals),
           x_journal_checks(x_world),
           x_storage(make_storage_scenario(options.storage,
                                           {x_world, x_kafka, x_replica_checks, x_removals})),

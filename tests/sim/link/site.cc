@@ -31,7 +31,7 @@ Site::Site(World& world, JournalChecks& journals, std::string name, std::int16_t
       x_servers{x_name + "-zk"},
       x_unwatched([&world](std::string what) { world.violation(std::move(what)); }),
       x_removals(world, x_unwatched),
-      x_replica_checks(world, x_removals) {
+      x_replica_checks(world, x_unwatched, x_removals) {
     x_replica_checks.expect_compaction(kTable);
     // A slow start outlasts a broker's session.
     MachineOptions options{.restart_after = 1s, .start_max = 8s};
