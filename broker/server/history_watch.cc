@@ -15,7 +15,6 @@ using controller::HistoryView;
 namespace {
 
 constexpr Duration kRoundPause = 200ms;
-constexpr Duration kOutrunPause = 20ms;
 // A broker that is killed in a quiet cluster recognizes every backup that is older than this.
 constexpr Duration kRoundInterval = 60s;
 // All brokers write one znode, so those of a large cluster follow their appends less often.
@@ -29,6 +28,13 @@ void note_epoch(std::int32_t& highest, std::int32_t epoch) {
     if (epoch <= controller::kPlausibleEpochMax) {
         highest = std::max(highest, epoch);
     }
+}
+
+// Whether a read has failed, and neither another try nor the end of the session follows.
+bool is_lasting(zk::ErrorCode error) {
+    using enum zk::ErrorCode;
+    return error != no_node && error != connection_loss && error != throttled_op &&
+           error != session_expired && error != auth_failed;
 }
 
 void log_plan(const HistoryPlan& plan) {
@@ -231,8 +237,15 @@ void HistoryWatch::read(const std::shared_ptr<Round>& round, std::string_view pa
         }
         if (answer.ok()) {
             round->view.*node = std::move(answer.value);
-        } else if (answer.error == zk::ErrorCode::no_auth && x_on_ready) {
-            denied(path);
+        } else if (x_on_ready && is_lasting(answer.error)) {
+            // A broker that went on could lead with an old volume, or with the ISRs of a backup.
+            log_error(
+                "broker",
+                "reading {} failed with {}, so the broker cannot rule out a restore of the "
+                "coordinators or of a volume; check the ACL of that znode and the broker's credentials",
+                path, zk::name_of(answer.error));
+            detach();
+            x_hooks.on_fatal();
             return;
         } else if (answer.error != zk::ErrorCode::no_node) {
             failed(answer.error, false);
@@ -243,21 +256,6 @@ void HistoryWatch::read(const std::shared_ptr<Round>& round, std::string_view pa
         }
     };
     x_session.client().get_data(path, {}, std::move(take));
-}
-
-// A broker that went on could lead with an old volume, or with the ISRs of a backup.
-void HistoryWatch::denied(std::string_view path) {
-    log_limited(LogLevel::error, "broker", x_loop.now(),
-                "the ACL of {} does not let this broker read it. The broker cannot rule out a "
-                "restore of the coordinators or of a volume, and {}; correct the ACL or the "
-                "broker's credentials",
-                path, x_has_served ? "waits" : "exits");
-    if (x_has_served) {
-        repeat_round(kRoundPause);
-    } else {
-        detach();
-        x_hooks.on_fatal();
-    }
 }
 
 void HistoryWatch::write(const std::shared_ptr<Round>& round) {
@@ -337,7 +335,11 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
                         "znodes of Kafka; check their ACLs",
                         zk::name_of(error), controller::paths::kHistory);
         }
-        repeat_round(was_outrun ? kOutrunPause : kRoundPause);
+        (x_round->only_confirms ? x_is_unconfirmed : x_is_outdated) = true;
+        std::ranges::move(std::exchange(x_round, nullptr)->waiting, std::back_inserter(x_waiting));
+        // Brokers hear of a change together, and a random pause lets one after the other write.
+        const std::int64_t pause_max = was_outrun ? 20 : to_millis(kRoundPause);
+        run_at(x_loop.now() + std::chrono::milliseconds(x_loop.random().between(1, pause_max)));
     } else {
         log_limited(
             LogLevel::warning, "broker", x_loop.now(),
@@ -346,14 +348,6 @@ void HistoryWatch::failed(zk::ErrorCode error, bool has_found_restore) {
             controller::paths::kHistory, zk::name_of(error));
         end_round();
     }
-}
-
-void HistoryWatch::repeat_round(Duration pause_max) {
-    (x_round->only_confirms ? x_is_unconfirmed : x_is_outdated) = true;
-    std::ranges::move(std::exchange(x_round, nullptr)->waiting, std::back_inserter(x_waiting));
-    // Brokers hear of a change together, and a random pause lets one after the other write.
-    const std::chrono::milliseconds pause(x_loop.random().between(1, to_millis(pause_max)));
-    run_at(x_loop.now() + pause);
 }
 
 void HistoryWatch::end_round() {

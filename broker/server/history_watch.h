@@ -23,7 +23,7 @@ class HistoryWatch {
     struct Hooks {
         // Requests of controllers up to this epoch have to be refused.
         std::function<void(std::int32_t controller_epoch)> on_deposed;
-        // The broker cannot start. The reason has been logged.
+        // The broker must not serve. The reason has been logged.
         std::function<void()> on_fatal;
     };
 
@@ -68,8 +68,6 @@ class HistoryWatch {
     void write(const std::shared_ptr<Round>& round);
     void written(const Round& round, const controller::HistoryPlan& plan);
     void failed(zk::ErrorCode error, bool has_found_restore);
-    void denied(std::string_view path);
-    void repeat_round(Duration pause_max);
     void end_round();
     void stored();
     void watch_appends(std::uint64_t last_sum);

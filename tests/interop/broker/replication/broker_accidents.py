@@ -90,7 +90,7 @@ def old_volume(cluster, checks):
     cluster.shell("setAcl", HISTORY, "world:anyone:cdwa")
     restored.spawn()
     checks.equal("a broker that may not read the history does not start", restored.process.wait(SECONDS), 3)
-    checks.check("it names the znode", f"the ACL of {HISTORY}" in restored.log_text())
+    checks.check("it names the znode", f"reading {HISTORY} failed with NoAuth" in restored.log_text())
     # The file that shows the loss has to be replaced without the help of the coordinators.
     cluster.shell("setAcl", HISTORY, "world:anyone:ra")
     restored.start()
@@ -125,11 +125,7 @@ def old_volume(cluster, checks):
     intact.process.send_signal(signal.SIGSTOP)
     eventually(lambda: "[0, 2]" in cluster.shell("ls", "/brokers/ids"), SECONDS, what="the session expires")
     intact.process.send_signal(signal.SIGCONT)
-    checks.check("in a new session, a broker waits until it may read the history",
-                 holds_within(lambda: "of a volume, and waits" in intact.log_text(), SECONDS))
-    cluster.shell("setAcl", HISTORY, "world:anyone:cdrwa")
-    write(cluster, "fresh", "new1")
-    checks.equal("then it serves", values(cluster, "fresh"), ["old", "new1"])
+    checks.equal("without that right, a broker does not serve in a new session either", intact.process.wait(SECONDS), 3)
 
 
 def confirmed_write(cluster, broker):
