@@ -55,13 +55,15 @@ class PartitionReader {
         x_cluster.call<kafka::FetchRequest>(
             kafka::LeaderOf{{std::string(kTopic), kafka::PartitionId(x_partition)}},
             std::move(request),
-            [this, floor = x_workload.is_transactional
-                               ? x_workload.transactions.stable_floor(x_partition)
-                               : x_workload.history.high_watermark_floor(x_partition)](
-                const Result<kafka::FetchResponse>& response) {
-                const bool got = response && !response->topics.empty() &&
-                                 !response->topics[0].partitions.empty() &&
-                                 take(response->topics[0].partitions[0], floor);
+            [this,
+             floor = x_workload.is_transactional
+                         ? x_workload.transactions.stable_floor(x_partition)
+                         : x_workload.history.high_watermark_floor(x_partition),
+             was_outdated = is_outdated()](const Result<kafka::FetchResponse>& response) {
+                const bool got =
+                    response && !response->topics.empty() &&
+                    !response->topics[0].partitions.empty() &&
+                    take(response->topics[0].partitions[0], floor, was_outdated || is_outdated());
                 x_loop.run_after(got ? Duration{1ms} : kFetchRetry, [this] { fetch(); });
             },
             {.versions = kFetchByName, .error_of = first_error});
@@ -74,7 +76,10 @@ class PartitionReader {
                    : kafka::error_from_wire(response.topics[0].partitions[0].error_code);
     }
 
-    bool take(const kafka::FetchResponseTopicPartition& partition, std::int64_t floor) {
+    bool is_outdated() const { return x_workload.is_outdated(x_cluster.view(), x_partition); }
+
+    bool take(const kafka::FetchResponseTopicPartition& partition, std::int64_t floor,
+              bool may_be_deposed) {
         const ErrorCode error = kafka::error_from_wire(partition.error_code);
         const std::int64_t deletable_end = x_workload.deletable_end[x_partition];
         if (error == ErrorCode::offset_out_of_range && x_next < deletable_end) {
@@ -84,8 +89,7 @@ class PartitionReader {
         if (error != ErrorCode::none) {
             // A deposed leader lacks what its successor has served. The fetch is repeated, so a
             // real loss is reported when the true leader answers.
-            if (error == ErrorCode::offset_out_of_range &&
-                !x_workload.is_outdated(x_cluster.view(), x_partition) &&
+            if (error == ErrorCode::offset_out_of_range && !may_be_deposed &&
                 !std::exchange(x_reported, true)) {
                 x_world.violation(
                     fmt::format("offset {} of partition {} was read up to, and is "
