@@ -13,7 +13,8 @@ case $client in
   serializers) install=("${pip[@]}" --no-compile --target "$folder" 'confluent-kafka[avro,json,protobuf]==2.16.2') ;;
   serializers-js) install=(npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" @confluentinc/schemaregistry@1.10.1); modules=/node_modules ;;
   chdb) install=("${pip[@]}" --no-deps --no-compile --target "$folder" chdb-core==26.12.0) ;;
-  gssapi) install=("${pip[@]}" --target "$folder" gssapi==1.12.0) ;;
+  # gssapi has no wheel for Linux, and the test that asks for it waits for the compiler.
+  gssapi) install=(env CFLAGS='-O0 -g0' "${pip[@]}" --target "$folder" gssapi==1.12.0) ;;
   # The tests of kazoo use X509Extension, which later versions of pyOpenSSL lack.
   kazoo-suite) install=("${pip[@]}" --target "$folder" pyOpenSSL==26.1.0 pyjks==20.0.0) ;;
   kafkajs) install=(npm install --silent --no-audit --no-fund --prefix "$folder" kafkajs@2.2.4); modules=/node_modules ;;
