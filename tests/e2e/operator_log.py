@@ -5,6 +5,8 @@ import threading
 
 from walk import INSTALL
 
+# `helm uninstall` removes the operator's Role while its pod still runs. An installed operator without this right would fail every step.
+LEASE_FORBIDDEN = "millrace/millrace-operator could not be .*leases.coordination.k8s.io .* is forbidden"
 # What a step makes the operator warn of. A pattern holds from its step on, because a warning may come after the step has ended. So it
 # has to name the step's namespace or object.
 EXPLAINED = {
@@ -17,9 +19,10 @@ EXPLAINED = {
     "teams/withdraw": ["in namespace checkout because it is being terminated"],
     "restore/namespace-deleted": ["in namespace lost because it is being terminated"],
     "gitops/default-status": ["topic/gitops/bad: Invalid value soon"],
-    # `helm uninstall` removes the operator's Role while its pod still runs. An installed operator without this right would fail every step.
-    **{step: ["millrace/millrace-operator could not be .*leases.coordination.k8s.io .* is forbidden"]
-       for step in ("end/uninstall", "one-release/kafka", "previous-release/replace-operator")},
+    "end/uninstall": [LEASE_FORBIDDEN],
+    "one-release/kafka": [LEASE_FORBIDDEN],
+    # The step starts today's operator on earlier definitions. An operator that kept waiting would not be ready, and fail the next steps.
+    "previous-release/replace-operator": [LEASE_FORBIDDEN, r"waiting for the definition \S+: it is older than this operator"],
 }
 ENTRY = re.compile(r'\{"time":"[^"]*","level":"(\w+)".*')
 
