@@ -62,8 +62,11 @@ if [ "$version" = 2.15.1 ]; then
     -e 's/^ *test_consumer_close(c2);$/closing = 1; &/' tests/0118-commit_rebalance.c
 fi
 
+# Debian's RapidJSON has an error in a member that is never instantiated, which GCC reports since version 15. The script configure then
+# leaves RapidJSON out without failing.
 {
-  ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl &&
+  ./configure --no-download --disable-optimization --disable-debug-symbols --disable-gssapi --enable-ssl --enable-zlib --enable-zstd --enable-curl \
+    --CXXFLAGS=-Wno-template-body && grep 'define WITH_RAPIDJSON 1' config.h &&
     make -j"$(nproc)" libs && make -j"$(nproc)" -C tests build && make -C tests/java KAFKA_JARS="$jars"
 } >build.log 2>&1 || { tail -n 40 build.log >&2; exit 1; }
 touch .complete
