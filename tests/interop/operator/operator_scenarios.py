@@ -21,6 +21,8 @@ CONFIG = {"offsets.topic.replication.factor": "2", "transaction.state.log.replic
 BROKERS = ("demo-main-0", "demo-main-1", "demo-main-2")
 THROTTLE = 1_000_000
 DRIFT_SECONDS = 2
+UNITS = {"B": 1, "kB": 1_000, "MB": 1_000_000}
+BEGAN = time.monotonic()
 
 
 class Scenarios(Machines):
@@ -199,7 +201,9 @@ class Scenarios(Machines):
         self.rebalance("look", mode="Full")
         self.wait_phase("look", "Proposed")
         before = self.status("rbl", "look")["proposal"]["before"]
-        assert re.search(r", in .* to [\d.]+ kB/s, out .* to 1\d\.\d kB/s", before), before
+        # A broker divides by the time since its start, which may have been a moment ago. So only the lowest rate is known.
+        highest = [float(number) * UNITS[unit] for number, unit in re.findall(r" to ([\d.]+) (\w+)/s", before)]
+        assert len(highest) == 2 and min(highest) > 6_000_000 / (time.monotonic() - BEGAN), before
         self.cluster.kubectl("delete", "rbl", "look")
         self.balancing(onImbalanceSeconds=3600, excludedTopics=["pinned"])
         eventually(lambda: self.status("kcl", "demo").get("balanceCheckedAt") and not self.cluster.items("rbl"), READY_SECONDS, 0.1,
