@@ -45,16 +45,29 @@ case $version in
 esac
 rm ./*.tgz
 
-# Four changes to the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
+# These commands change the suite. A test fails on any broken connection, and with TEST_BROKERS_DIE set it does not.
 sed -i '/^test_error_cb(/a if (getenv("TEST_BROKERS_DIE") && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)) return;' \
   tests/test.c
 # The test with a consumer of Java's in the group is skipped whenever sasl.mechanism has a value, which it always has. It stays
 # skipped with the consumer protocol, because it waits for a callback that only a classic rebalance causes.
 sed -i 's/if (\*test_conf_get(NULL, "sasl.mechanism") != .*/if (test_needs_auth() || !test_consumer_group_protocol_classic())/' \
   tests/0113-cooperative_rebalance.cpp
-# If a consumer is deleted without close() while an assignment waits for its rebalance callback, librdkafka stays in the state
-# WAIT_ASSIGN_CALL forever, also with Kafka and with its own mock. Test 0113 now closes every consumer that has such a callback.
-sed -i 's/^    if (i & 1)$/    if ((i \& 1) || use_rebalance_cb)/' tests/0113-cooperative_rebalance.cpp
+# A consumer can hang forever if it is closed or deleted while an assignment waits for its rebalance callback. Test 0113 provokes that,
+# because each consumer that it closes starts a rebalance. Consumers with such a callback now leave their group together first.
+sed -i '/"Disposing consumers/a\
+  for (int i = 0; use_rebalance_cb && i < N_CONSUMERS; i++) {\
+    TEST_ASSERT(!test_consumer_group_protocol_classic() || !rebalance_cbs[i].wait_rebalance, "Consumer %d missed a rebalance", i);\
+    consumers[i]->unsubscribe();\
+  }\
+  if (use_rebalance_cb) poll_all_consumers(consumers, rebalance_cbs, N_CONSUMERS, 5000);' tests/0113-cooperative_rebalance.cpp
+if [ "$version" = 2.8.0 ]; then
+  # The keys of a map in test 0113 have no strict order, which crashes the test. Later releases have this fix.
+  sed -i 's/^    if (a.partition < b.partition)$/    if (a.topic == b.topic \&\& a.partition < b.partition)/' \
+    tests/0113-cooperative_rebalance.cpp
+  # The subtest n_wildcard fails if a consumer learns of the deleted topic while an assignment waits for its callback. It now stops
+  # polling for longer than the interval of the metadata, so that both consumers know of the deletion before either starts a rebalance.
+  sed -i '/^static void n_wildcard/,/^}/s/^ *deleted_topic = true;$/& rd_sleep(5);/' tests/0113-cooperative_rebalance.cpp
+fi
 # Test 0118 expects that the commit in each revocation of its second consumer fails, because the consumer is closing. With the consumer
 # protocol, a consumer that joined first also gives up partitions as a valid member. The test now commits only while it closes.
 if [ "$version" = 2.15.1 ]; then
