@@ -17,8 +17,8 @@ namespace paths = controller::paths;
 namespace {
 
 constexpr std::string_view kTopicPrefix = "topics/";
-// As Kafka: every broker has seen a notice by then.
 constexpr Duration kRetry = 500ms;
+// As Kafka: every broker has seen a notice by then.
 constexpr std::int64_t kNoticeAgeMaxMs = 15LL * 60 * 1000;
 
 std::string notice_path(const std::string& name) {
@@ -376,24 +376,36 @@ void DynamicConfigs::read_notices(bool apply) {
                                    later([this, apply] { read_notices(apply); });
                                    return;
                                }
-                               const std::set<std::string> present(answer.value.names.begin(),
-                                                                   answer.value.names.end());
-                               std::erase_if(x_notices, [&](const auto& entry) {
-                                   return !present.contains(entry.first);
-                               });
-                               for (const std::string& name : present) {
-                                   const auto known = x_notices.find(name);
-                                   if (known == x_notices.end()) {
-                                       read_notice(name, apply);
-                                   } else {
-                                       drop_when_old(name, known->second);
-                                   }
-                               }
+                               take_notices(answer.value.names, apply);
                            });
 }
 
+// Every change brings the list of all notices of the last 15 minutes. A known notice costs one
+// look-up and no copy, because a burst of changes leaves tens of thousands.
+void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool apply) {
+    ++x_listing;
+    const std::int64_t now = x_loop.wall_now().millis;
+    std::set<std::string_view> fresh;
+    for (const std::string& name : names) {
+        const auto [listed, is_new] = x_notices.try_emplace(name);
+        listed->second.listing = x_listing;
+        if (is_new) {
+            fresh.insert(name);
+        } else {
+            drop_when_old(name, now - listed->second.made_ms);
+        }
+    }
+    if (x_notices.size() > names.size()) {
+        std::erase_if(x_notices,
+                      [this](const auto& listed) { return listed.second.listing != x_listing; });
+    }
+    for (const std::string_view name : fresh) {
+        read_notice(std::string(name), apply);
+    }
+}
+
 void DynamicConfigs::read_notice(const std::string& name, bool apply) {
-    x_notices[name] = x_loop.wall_now().millis;
+    x_notices[name].made_ms = x_loop.wall_now().millis;
     x_client->get_data(
         notice_path(name), {},
         [this, name, apply,
@@ -408,8 +420,8 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply) {
             // A notice that has just appeared is new, even if this clock is far ahead of the
             // coordinator's. Other brokers have yet to read it.
             if (!apply) {
-                x_notices[name] = answer.value.stat.ctime;
-                drop_when_old(name, answer.value.stat.ctime);
+                x_notices[name].made_ms = answer.value.stat.ctime;
+                drop_when_old(name, x_loop.wall_now().millis - answer.value.stat.ctime);
                 return;
             }
             const auto entity = controller::decode_config_change(answer.value.data);
@@ -423,8 +435,8 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply) {
         });
 }
 
-void DynamicConfigs::drop_when_old(const std::string& name, std::int64_t made) {
-    if (x_loop.wall_now().millis - made > kNoticeAgeMaxMs) {
+void DynamicConfigs::drop_when_old(const std::string& name, std::int64_t age_ms) {
+    if (age_ms > kNoticeAgeMaxMs) {
         // Another broker may be faster.
         x_client->remove(notice_path(name), zk::kAnyVersion, [](const auto&) {});
     }

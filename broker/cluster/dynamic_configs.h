@@ -51,6 +51,10 @@ class DynamicConfigs {
  private:
     // Counts what is still to be read.
     using Loading = std::shared_ptr<std::function<void()>>;
+    struct Notice {
+        std::int64_t made_ms = 0;
+        std::uint64_t listing = 0;  // the last one that had it
+    };
 
     bool is_current(const std::weak_ptr<int>& session) const {
         return !session.expired() && x_client != nullptr;
@@ -70,8 +74,9 @@ class DynamicConfigs {
     void tell_change(const std::string& entity);
     void tell_held_changes();
     void read_notices(bool apply);
+    void take_notices(const std::vector<std::string>& names, bool apply);
     void read_notice(const std::string& name, bool apply);
-    void drop_when_old(const std::string& name, std::int64_t made);
+    void drop_when_old(const std::string& name, std::int64_t age_ms);
 
     runtime::Loop& x_loop;
     std::function<void(const std::string&)> x_on_change;
@@ -86,9 +91,8 @@ class DynamicConfigs {
     std::optional<std::set<std::string>>
         x_held_changes;  // until a later session has read everything
     ListingPace x_topics_pace{x_loop};
-    std::map<std::string, std::int64_t>
-        x_notices;                   // those still in the coordinators, and when they were made, ms
-    std::shared_ptr<int> x_session;  // watches of an older session find it gone
+    std::unordered_map<std::string, Notice> x_notices;  // those still in the coordinators
+    std::shared_ptr<int> x_session;                     // watches of an older session find it gone
 };
 
 }  // namespace millrace::broker::server

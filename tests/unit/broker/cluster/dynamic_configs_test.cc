@@ -318,6 +318,24 @@ TEST_CASE("a notice is followed once, and removed when it is older than 15 minut
     REQUIRE(rig.configs.of("brokers/1").size() == 1);
 }
 
+TEST_CASE("new notices are followed in their order, also with the name of one that was removed") {
+    Rig rig;
+    rig.attach();
+    rig.serve();
+    rig.notify("config_change_1", "clients/a", rig.loop.wall_now().millis);
+    rig.notify("config_change_2", "clients/b", rig.loop.wall_now().millis);
+    rig.changed.clear();
+    rig.fire();
+    REQUIRE(rig.changed == std::vector<std::string>{"clients/a", "clients/b"});
+
+    rig.tree.erase("/config/changes/config_change_1");
+    rig.fire();
+    rig.notify("config_change_1", "clients/c", rig.loop.wall_now().millis);
+    rig.changed.clear();
+    rig.fire();
+    REQUIRE(rig.changed == std::vector<std::string>{"clients/c"});
+}
+
 TEST_CASE("a broker whose clock is ahead leaves a new notice for the others") {
     Rig rig;
     rig.attach();
