@@ -128,6 +128,9 @@ def check_groups(client):
         settings = {"group_id": assignor.name, "partition_assignment_strategy": [assignor], "heartbeat_interval_ms": 200,
                     "session_timeout_ms": 6000}
         first, second = client.consumer("shared", **settings), client.consumer("shared", **settings)
+        # A leader that assigns before it knows the topic joins again. If a poll times out during that join, kafka-python 3.0 never
+        # takes the new assignment and sends no more heartbeats.
+        client.equal(f"{assignor.name}: both know the topic", {len(each.partitions_for_topic("shared")) for each in (first, second)}, {6})
         client.check(f"{assignor.name}: two members share", members_of([first, second], [3, 3]))
         second.close()
         client.check(f"{assignor.name}: the one that is left has all", members_of([first], [6]))
