@@ -97,10 +97,11 @@ struct Rig {
             return answer_to(request.xid, 9, zk::ErrorCode::ok,
                              zk::GetDataResponse{to_bytes(found->second.data), stat});
         }
+        // ZooKeeper promises no order of the children, so they are listed backwards.
         std::vector<std::string> names;
         for (const auto& [name, node] : tree) {
             if (name.starts_with(path + "/")) {
-                names.push_back(name.substr(path.size() + 1));
+                names.insert(names.begin(), name.substr(path.size() + 1));
             }
         }
         return answer_to(request.xid, 9, zk::ErrorCode::ok, zk::GetChildren2Response{names, {}});
