@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/api/call/config_entries.h"
+#include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
 #include "broker/settings/keep_records.h"
 #include "broker/settings/topic_values.h"
@@ -104,15 +105,13 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     std::erase_if(x_topics, [this](const auto& listed) {
         return !x_configs.contains(paths::topic_entity(listed.first));
     });
-    // A default and a topic's own value may both have changed. One without the other could delete records.
-    if (std::exchange(x_was_attached, true) && !x_held_changes) {
-        x_held_changes.emplace();
-    }
-    const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
+    x_hold.reset();
+    const Loading hold = std::exchange(x_was_attached, true) ? hold_changes() : nullptr;
+    const Loading loading = begin_loading([this, hold, on_loaded = std::move(on_loaded)] {
         tell_held_changes();
         on_loaded();
     });
-    read_notices(false);
+    read_notices(false, nullptr);
     load(std::string(paths::kAllBrokersEntity), loading);
     load(paths::broker_entity(broker_id), loading);
     for (const auto& [entity, config] : x_configs) {
@@ -135,6 +134,26 @@ DynamicConfigs::Loading DynamicConfigs::begin_loading(std::function<void()> then
                     (*owned)();
                 }
             }};
+}
+
+// A default and a topic's own value may both have changed, and one without the other could delete
+// records. So no change is applied while an earlier one may be missing.
+DynamicConfigs::Loading DynamicConfigs::hold_changes() {
+    Loading hold = x_hold.lock();
+    if (hold == nullptr) {
+        hold = begin_loading([this] {
+            if (x_hold.expired()) {
+                tell_held_changes();
+            }
+        });
+        x_hold = hold;
+    }
+    return hold;
+}
+
+// A read that is forbidden may fail forever, so it holds nothing.
+DynamicConfigs::Loading DynamicConfigs::hold_for_retry(zk::ErrorCode error) {
+    return is_transient(error) ? hold_changes() : nullptr;
 }
 
 void DynamicConfigs::load_all(const std::vector<std::string>& entities,
@@ -275,10 +294,10 @@ void DynamicConfigs::read_folder(const std::string& folder, const Loading& loadi
     x_client->get_children(paths::config(folder), {}, on_names);
 }
 
-void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
+void DynamicConfigs::load(const std::string& entity, const Loading& loading, const Loading& hold) {
     x_client->get_data(
         paths::config(entity), {},
-        [this, entity, loading,
+        [this, entity, loading, hold,
          session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeData>& answer) {
             if (!is_current(session)) {
                 return;
@@ -291,7 +310,9 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
                 if (answer.error == zk::ErrorCode::no_auth) {
                     tell_held_changes();  // the loading may never end
                 }
-                later([this, entity, loading] { load(entity, loading); });
+                later([this, entity, loading, next = hold_for_retry(answer.error)] {
+                    load(entity, loading, next);
+                });
             }
         });
 }
@@ -347,42 +368,44 @@ void DynamicConfigs::tell_observer(const std::string& entity,
 }
 
 void DynamicConfigs::tell_change(const std::string& entity) {
-    if (x_held_changes && !api::is_sparse_entity(entity)) {
-        x_held_changes->insert(entity);
+    if (!x_hold.expired() && !api::is_sparse_entity(entity)) {
+        x_held_changes.insert(entity);
     } else {
         x_on_change(entity);
     }
 }
 
 void DynamicConfigs::tell_held_changes() {
-    if (const auto held = std::exchange(x_held_changes, std::nullopt)) {
-        std::ranges::for_each(*held, std::ref(x_on_change));
-    }
+    x_hold.reset();
+    std::ranges::for_each(std::exchange(x_held_changes, {}), std::ref(x_on_change));
 }
 
-void DynamicConfigs::read_notices(bool apply) {
+void DynamicConfigs::read_notices(bool apply, const Loading& hold) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (is_current(session)) {
-            read_notices(true);
+            read_notices(true, nullptr);
         }
     };
-    x_client->get_children(paths::kConfigChanges, on_event,
-                           [this, apply, session = std::weak_ptr(x_session)](
-                               const zk::Answer<zk::NodeChildren>& answer) {
-                               if (!is_current(session)) {
-                                   return;
-                               }
-                               if (!answer.ok()) {
-                                   later([this, apply] { read_notices(apply); });
-                                   return;
-                               }
-                               take_notices(answer.value.names, apply);
-                           });
+    x_client->get_children(
+        paths::kConfigChanges, on_event,
+        [this, apply, hold,
+         session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeChildren>& answer) {
+            if (!is_current(session)) {
+                return;
+            }
+            if (!answer.ok()) {
+                // Settings that are read meanwhile may change before there is a watch.
+                later([this, next = hold_for_retry(answer.error)] { read_notices(true, next); });
+                return;
+            }
+            take_notices(answer.value.names, apply, hold);
+        });
 }
 
 // Every change brings the list of all notices of the last 15 minutes. A known notice costs one
 // look-up and no copy, because a burst of changes leaves tens of thousands.
-void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool apply) {
+void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool apply,
+                                  const Loading& hold) {
     ++x_listing;
     const std::int64_t now = x_loop.wall_now().millis;
     std::set<std::string_view> fresh;
@@ -400,37 +423,41 @@ void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool ap
                       [this](const auto& listed) { return listed.second.listing != x_listing; });
     }
     for (const std::string_view name : fresh) {
-        read_notice(std::string(name), apply);
+        read_notice(std::string(name), apply, hold);
     }
 }
 
-void DynamicConfigs::read_notice(const std::string& name, bool apply) {
+void DynamicConfigs::read_notice(const std::string& name, bool apply, const Loading& hold) {
     x_notices[name].made_ms = x_loop.wall_now().millis;
     x_client->get_data(
         notice_path(name), {},
-        [this, name, apply,
+        [this, name, apply, hold,
          session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeData>& answer) {
             if (!is_current(session) || answer.error == zk::ErrorCode::no_node) {
                 return;
             }
             if (!answer.ok()) {
-                later([this, name, apply] { read_notice(name, apply); });
+                later([this, name, apply, next = hold_for_retry(answer.error)] {
+                    read_notice(name, apply, next);
+                });
                 return;
             }
-            // A notice that has just appeared is new, even if this clock is far ahead of the
-            // coordinator's. Other brokers have yet to read it.
+            std::int64_t& made_ms = x_notices[name].made_ms;
             if (!apply) {
-                x_notices[name].made_ms = answer.value.stat.ctime;
-                drop_when_old(name, x_loop.wall_now().millis - answer.value.stat.ctime);
+                made_ms = answer.value.stat.ctime;
+                drop_when_old(name, x_loop.wall_now().millis - made_ms);
                 return;
             }
+            // Other brokers have yet to read a notice that has just appeared. It counts as new
+            // by both clocks, because this one may be far ahead of the coordinator's or behind it.
+            made_ms = std::max(made_ms, answer.value.stat.ctime);
             const auto entity = controller::decode_config_change(answer.value.data);
             if (!entity) {
                 return;
             }
             if (entity->starts_with(kTopicPrefix) || *entity == paths::kAllBrokersEntity ||
                 *entity == paths::broker_entity(x_broker_id) || api::is_sparse_entity(*entity)) {
-                load(*entity, nullptr);
+                load(*entity, nullptr, hold);
             }
         });
 }

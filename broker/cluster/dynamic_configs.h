@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -60,6 +59,9 @@ class DynamicConfigs {
         return !session.expired() && x_client != nullptr;
     }
     Loading begin_loading(std::function<void()> then) const;
+    // on_change is told of topics and brokers only when every copy of the result is gone.
+    Loading hold_changes();
+    Loading hold_for_retry(zk::ErrorCode error);
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
     void read_topics(const Loading& loading);
@@ -67,15 +69,15 @@ class DynamicConfigs {
     // All entities in a folder below /config, and the clients of users.
     void read_folder(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);
-    // Until the coordinators have answered.
-    void load(const std::string& entity, const Loading& loading);
+    // Until the coordinators have answered. The hold is kept for one attempt.
+    void load(const std::string& entity, const Loading& loading, const Loading& hold = nullptr);
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
     void tell_observer(const std::string& entity, const controller::ConfigMap& after) const;
     void tell_change(const std::string& entity);
     void tell_held_changes();
-    void read_notices(bool apply);
-    void take_notices(const std::vector<std::string>& names, bool apply);
-    void read_notice(const std::string& name, bool apply);
+    void read_notices(bool apply, const Loading& hold);
+    void take_notices(const std::vector<std::string>& names, bool apply, const Loading& hold);
+    void read_notice(const std::string& name, bool apply, const Loading& hold);
     void drop_when_old(const std::string& name, std::int64_t age_ms);
 
     runtime::Loop& x_loop;
@@ -88,8 +90,8 @@ class DynamicConfigs {
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
     bool x_was_attached = false;
-    std::optional<std::set<std::string>>
-        x_held_changes;  // until a later session has read everything
+    Loading::weak_type x_hold;
+    std::set<std::string> x_held_changes;
     ListingPace x_topics_pace{x_loop};
     std::unordered_map<std::string, Notice> x_notices;  // those still in the coordinators
     std::shared_ptr<int> x_session;                     // watches of an older session find it gone

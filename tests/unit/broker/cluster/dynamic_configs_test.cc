@@ -23,13 +23,19 @@ struct Node {
     std::int64_t ctime = 0;
 };
 
+struct SteppedLoop : millrace::testing::ManualLoop {
+    std::int64_t step_ms = 0;
+    WallTime wall_now() const override { return {ManualLoop::wall_now().millis + step_ms}; }
+};
+
 struct Rig {
-    millrace::testing::ManualLoop loop;
+    SteppedLoop loop;
     millrace::testing::ScriptedNetwork network{loop};
     std::map<std::string, Node, std::less<>> tree{{"/config/topics", {}}, {"/config/changes", {}}};
     std::vector<std::string> changed;
     std::size_t loaded = 0;
     std::string hidden;  // by its ACL
+    std::map<std::string, zk::ErrorCode> fail_once;
     std::unique_ptr<zk::Client> client;
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
     DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); }};
@@ -69,12 +75,16 @@ struct Rig {
     void serve() {
         loop.run_until_idle();
         while (!peer->received.empty()) {
-            for (const auto& request :
-                 millrace::testing::split_requests(std::exchange(peer->received, {}))) {
-                peer->send(answer(request));
-            }
-            loop.run_until_idle();
+            serve_one_round();
         }
+    }
+    void serve_one_round() {
+        REQUIRE_FALSE(peer->received.empty());
+        for (const auto& request :
+             millrace::testing::split_requests(std::exchange(peer->received, {}))) {
+            peer->send(answer(request));
+        }
+        loop.run_until_idle();
     }
     Bytes answer(const millrace::testing::ZkRequest& request) {
         wire::Reader in(request.body);
@@ -83,6 +93,9 @@ struct Rig {
         const auto found = tree.find(path);
         if (found == tree.end()) {
             return answer_to(request.xid, 9, zk::ErrorCode::no_node);
+        }
+        if (const auto failure = fail_once.extract(path)) {
+            return answer_to(request.xid, 9, failure.mapped());
         }
         if (path == hidden) {
             return answer_to(request.xid, 9, zk::ErrorCode::no_auth);
@@ -346,6 +359,85 @@ TEST_CASE("a broker whose clock is ahead leaves a new notice for the others") {
     rig.fire();
     REQUIRE(rig.tree.contains("/config/changes/config_change_1"));
     REQUIRE(rig.changed.back() == "topics/t");
+}
+
+TEST_CASE("a broker whose clock jumps forward to the right time leaves a new notice") {
+    Rig rig;
+    rig.attach();
+    rig.serve();
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis + 16LL * 60'000);
+    rig.fire();
+    rig.loop.step_ms += 16LL * 60'000;
+    rig.fire();
+    REQUIRE(rig.tree.contains("/config/changes/config_change_1"));
+    rig.loop.step_ms += 16LL * 60'000;
+    rig.fire();
+    REQUIRE_FALSE(rig.tree.contains("/config/changes/config_change_1"));
+}
+
+TEST_CASE("a change is followed that was made before the first list of notices could be read") {
+    Rig rig;
+    rig.put("/config/topics/t", R"("retention.ms":"1")");
+    rig.fail_once["/config/changes"] = zk::ErrorCode::connection_loss;
+    rig.attach();
+    rig.serve();
+    REQUIRE(rig.changed.back() == "topics/t");
+    rig.put("/config/topics/t", R"("retention.ms":"-1")");
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis);
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"retention.ms", "-1"}});
+}
+
+TEST_CASE("a shorter default waits for an earlier change of a topic that has to be read again") {
+    const std::string path =
+        GENERATE("/config/changes", "/config/changes/config_change_1", "/config/topics/t");
+    const auto error = GENERATE(zk::ErrorCode::connection_loss, zk::ErrorCode::throttled_op);
+    Rig rig;
+    rig.put("/config/topics/t", "");
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    rig.put("/config/topics/t", R"("retention.ms":"-1")");
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis);
+    rig.put(std::string(kAll), R"("log.retention.ms":"1")");
+    rig.notify("config_change_2", "brokers/<default>", rig.loop.wall_now().millis);
+    rig.fail_once[path] = error;
+    rig.fire();
+    rig.configs.refresh("brokers/<default>", [] {});
+    rig.serve();
+    REQUIRE(rig.changed.empty());
+
+    rig.fail_once[path] = error;
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.changed.empty());
+
+    rig.loop.advance(1s);
+    while (rig.configs.of("topics/t").empty()) {
+        REQUIRE(rig.changed.empty());
+        rig.serve_one_round();
+    }
+    rig.serve();
+    REQUIRE(rig.changed == std::vector<std::string>{"brokers/<default>", "topics/t"});
+}
+
+TEST_CASE("a read that is lost and then forbidden holds up no other change") {
+    const std::string path = GENERATE("/config/changes/config_change_1", "/config/topics/a");
+    Rig rig;
+    rig.put("/config/topics/a", "");
+    rig.put("/config/topics/t", "");
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    rig.notify("config_change_1", "topics/a", rig.loop.wall_now().millis);
+    rig.notify("config_change_2", "topics/t", rig.loop.wall_now().millis);
+    rig.fail_once[path] = zk::ErrorCode::connection_loss;
+    rig.hidden = path;
+    rig.fire();
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.changed == std::vector<std::string>{"topics/t"});
 }
 
 TEST_CASE("catching up waits for a change whose watch event is still on its way") {
