@@ -26,6 +26,15 @@ std::string notice_path(const std::string& name) {
     return std::string(paths::kConfigChanges) + "/" + name;
 }
 
+// The cversion counts creations and deletions, and every child that is gone had one of each.
+std::uint32_t creations_between(const zk::Stat& before, const zk::Stat& after) {
+    const auto twice = [](const zk::Stat& stat) {
+        return static_cast<std::uint32_t>(stat.cversion) +
+               static_cast<std::uint32_t>(stat.num_children);
+    };
+    return (twice(after) - twice(before)) / 2;
+}
+
 // With zookeeper.set.acl Java brokers hide the znodes of users, which hold credentials.
 void warn_unreadable(const std::string& entity) {
     log_warning(
@@ -97,29 +106,36 @@ DynamicConfigs::DynamicConfigs(runtime::Loop& loop,
 
 void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
                             std::function<void()> on_loaded) {
+    detach();
     x_client = &client;
     x_broker_id = broker_id;
-    x_session = std::make_shared<int>();
+    x_is_reload_due = false;
     x_notices.clear();
     // A topic whose read was lost with the session is new again.
     std::erase_if(x_topics, [this](const auto& listed) {
         return !x_configs.contains(paths::topic_entity(listed.first));
     });
-    x_hold.reset();
-    const Loading hold = std::exchange(x_was_attached, true) ? hold_changes() : nullptr;
-    const Loading loading = begin_loading([this, hold, on_loaded = std::move(on_loaded)] {
-        tell_held_changes();
-        on_loaded();
+    const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
+        when_applied([session = std::weak_ptr(x_session), on_loaded] {
+            if (!session.expired()) {
+                on_loaded();
+            }
+        });
     });
     read_notices(false, nullptr);
-    load(std::string(paths::kAllBrokersEntity), loading);
-    load(paths::broker_entity(broker_id), loading);
+    reload(loading);
+    read_topics(loading);
+}
+
+void DynamicConfigs::reload(const Loading& loading) {
+    const Loading hold = hold_changes();
+    load(std::string(paths::kAllBrokersEntity), loading, hold);
+    load(paths::broker_entity(x_broker_id), loading, hold);
     for (const auto& [entity, config] : x_configs) {
         if (entity.starts_with(kTopicPrefix) || api::is_sparse_entity(entity)) {
-            load(entity, loading);
+            load(entity, loading, hold);
         }
     }
-    read_topics(loading);
     for (const char* folder : {"users", "clients", "ips", "groups"}) {
         read_folder(folder, loading);
     }
@@ -142,18 +158,33 @@ DynamicConfigs::Loading DynamicConfigs::hold_changes() {
     Loading hold = x_hold.lock();
     if (hold == nullptr) {
         hold = begin_loading([this] {
-            if (x_hold.expired()) {
-                tell_held_changes();
-            }
+            std::ranges::for_each(std::exchange(x_held_changes, {}), std::ref(x_on_change));
+            end_waiting();
         });
         x_hold = hold;
     }
     return hold;
 }
 
-// A read that is forbidden may fail forever, so it holds nothing.
+// A znode that is forbidden or missing may stay so forever, so its read holds nothing.
 DynamicConfigs::Loading DynamicConfigs::hold_for_retry(zk::ErrorCode error) {
-    return is_transient(error) ? hold_changes() : nullptr;
+    using enum zk::ErrorCode;
+    const bool is_passing = is_transient(error) || error == session_expired || error == auth_failed;
+    return is_passing ? hold_changes() : nullptr;
+}
+
+void DynamicConfigs::when_applied(std::function<void()> then) {
+    if (x_hold.expired()) {
+        then();
+    } else {
+        x_waiting.push_back(std::move(then));
+    }
+}
+
+void DynamicConfigs::end_waiting() {
+    for (const std::function<void()>& then : std::exchange(x_waiting, {})) {
+        then();
+    }
 }
 
 void DynamicConfigs::load_all(const std::vector<std::string>& entities,
@@ -174,6 +205,8 @@ void DynamicConfigs::load_all(const std::vector<std::string>& entities,
 void DynamicConfigs::detach() {
     x_client = nullptr;
     x_session = std::make_shared<int>();
+    x_hold.reset();  // the held changes wait for the next session
+    end_waiting();
 }
 
 void DynamicConfigs::refresh(const std::string& entity, std::function<void()> then) {
@@ -185,7 +218,11 @@ void DynamicConfigs::refresh(const std::string& entity, std::function<void()> th
         paths::config(entity), {},
         [this, entity, then = std::move(then)](const zk::Answer<zk::NodeData>& answer) {
             take(entity, answer);
-            then();
+            if (answer.ok() || answer.error == zk::ErrorCode::no_node) {
+                when_applied(then);
+            } else {
+                then();
+            }
         });
 }
 
@@ -197,13 +234,17 @@ void DynamicConfigs::catch_up(std::function<void()> then) {
 
 void DynamicConfigs::after_round_trips(int count, std::function<void()> then) {
     if (count == 0 || x_client == nullptr) {
-        then();
+        when_applied(std::move(then));
         return;
     }
     x_client->get_data(
         paths::kConfigChanges, {},
         [this, count, then = std::move(then)](const zk::Answer<zk::NodeData>& answer) {
-            after_round_trips(answer.ok() ? count - 1 : 0, then);
+            if (answer.ok()) {
+                after_round_trips(count - 1, then);
+            } else {
+                then();
+            }
         });
 }
 
@@ -307,9 +348,6 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading, con
             } else if (answer.error == zk::ErrorCode::no_auth && api::is_sparse_entity(entity)) {
                 warn_unreadable(entity);
             } else {
-                if (answer.error == zk::ErrorCode::no_auth) {
-                    tell_held_changes();  // the loading may never end
-                }
                 later([this, entity, loading, next = hold_for_retry(answer.error)] {
                     load(entity, loading, next);
                 });
@@ -375,11 +413,6 @@ void DynamicConfigs::tell_change(const std::string& entity) {
     }
 }
 
-void DynamicConfigs::tell_held_changes() {
-    x_hold.reset();
-    std::ranges::for_each(std::exchange(x_held_changes, {}), std::ref(x_on_change));
-}
-
 void DynamicConfigs::read_notices(bool apply, const Loading& hold) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (is_current(session)) {
@@ -398,18 +431,23 @@ void DynamicConfigs::read_notices(bool apply, const Loading& hold) {
                 later([this, next = hold_for_retry(answer.error)] { read_notices(true, next); });
                 return;
             }
-            take_notices(answer.value.names, apply, hold);
+            take_notices(answer.value, apply, hold);
         });
 }
 
 // Every change brings the list of all notices of the last 15 minutes. A known notice costs one
 // look-up and no copy, because a burst of changes leaves tens of thousands.
-void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool apply,
+void DynamicConfigs::take_notices(const zk::NodeChildren& listing, bool apply,
                                   const Loading& hold) {
+    const zk::Stat before = std::exchange(x_notice_folder, listing.stat);
+    const bool is_new_folder = before.czxid != listing.stat.czxid;
+    if (is_new_folder) {
+        x_notices.clear();  // its names start again
+    }
     ++x_listing;
     const std::int64_t now = x_loop.wall_now().millis;
     std::set<std::string_view> fresh;
-    for (const std::string& name : names) {
+    for (const std::string& name : listing.names) {
         const auto [listed, is_new] = x_notices.try_emplace(name);
         listed->second.listing = x_listing;
         if (is_new) {
@@ -418,9 +456,12 @@ void DynamicConfigs::take_notices(const std::vector<std::string>& names, bool ap
             drop_when_old(name, now - listed->second.made_ms);
         }
     }
-    if (x_notices.size() > names.size()) {
+    if (x_notices.size() > listing.names.size()) {
         std::erase_if(x_notices,
                       [this](const auto& listed) { return listed.second.listing != x_listing; });
+    }
+    if (apply && (is_new_folder || creations_between(before, listing.stat) > fresh.size())) {
+        reload_soon();
     }
     for (const std::string_view name : fresh) {
         read_notice(std::string(name), apply, hold);
@@ -433,7 +474,13 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply, const Load
         notice_path(name), {},
         [this, name, apply, hold,
          session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeData>& answer) {
-            if (!is_current(session) || answer.error == zk::ErrorCode::no_node) {
+            if (!is_current(session)) {
+                return;
+            }
+            if (answer.error == zk::ErrorCode::no_node) {
+                if (apply) {
+                    reload_soon();
+                }
                 return;
             }
             if (!answer.ok()) {
@@ -460,6 +507,19 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply, const Load
                 load(*entity, nullptr, hold);
             }
         });
+}
+
+// Nobody can tell what a lost notice was about. The delay lets one reading cover many of them.
+void DynamicConfigs::reload_soon() {
+    if (std::exchange(x_is_reload_due, true)) {
+        return;
+    }
+    log_warning("config", "this broker may have missed a notice in {}; it reads all settings again",
+                paths::kConfigChanges);
+    later([this, hold = hold_changes()] {
+        x_is_reload_due = false;
+        reload(nullptr);
+    });
 }
 
 void DynamicConfigs::drop_when_old(const std::string& name, std::int64_t age_ms) {

@@ -62,6 +62,12 @@ class DynamicConfigs {
     // on_change is told of topics and brokers only when every copy of the result is gone.
     Loading hold_changes();
     Loading hold_for_retry(zk::ErrorCode error);
+    // then runs when no change is held, or when the session ends.
+    void when_applied(std::function<void()> then);
+    void end_waiting();
+    // Reads all entities except the topics that are not known yet.
+    void reload(const Loading& loading);
+    void reload_soon();
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
     void read_topics(const Loading& loading);
@@ -74,9 +80,8 @@ class DynamicConfigs {
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
     void tell_observer(const std::string& entity, const controller::ConfigMap& after) const;
     void tell_change(const std::string& entity);
-    void tell_held_changes();
     void read_notices(bool apply, const Loading& hold);
-    void take_notices(const std::vector<std::string>& names, bool apply, const Loading& hold);
+    void take_notices(const zk::NodeChildren& listing, bool apply, const Loading& hold);
     void read_notice(const std::string& name, bool apply, const Loading& hold);
     void drop_when_old(const std::string& name, std::int64_t age_ms);
 
@@ -89,9 +94,11 @@ class DynamicConfigs {
     // Topics whose settings are read or asked for, and the last listing that had them.
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
-    bool x_was_attached = false;
     Loading::weak_type x_hold;
     std::set<std::string> x_held_changes;
+    std::vector<std::function<void()>> x_waiting;  // for the end of the hold
+    bool x_is_reload_due = false;
+    zk::Stat x_notice_folder;  // at the last listing
     ListingPace x_topics_pace{x_loop};
     std::unordered_map<std::string, Notice> x_notices;  // those still in the coordinators
     std::shared_ptr<int> x_session;                     // watches of an older session find it gone

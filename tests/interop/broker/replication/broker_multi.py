@@ -220,6 +220,20 @@ def check_settings(cluster, leaders):
     check.check("and has what was changed meanwhile in its next one", holds_within(lambda: takers() == set(range(BROKERS))),
                 str(takers()))
 
+    def warned():
+        return {broker.id for broker in cluster.brokers if "may have missed a notice" in broker.log_text(1 << 24)}
+
+    check.equal("no broker has missed a notice so far", warned(), set())
+    for limit, wanted in ("2000", set()), ("9000", set(range(BROKERS))):
+        change = cluster.client.transaction()
+        change.set_data("/config/brokers/<default>", json.dumps({"version": 1, "config": {"message.max.bytes": limit}}).encode())
+        change.create("/config/changes/unread")
+        change.delete("/config/changes/unread")
+        change.commit()
+        check.check(f"a limit of {limit} counts although its notice was removed unread",
+                    holds_within(lambda wanted=wanted: takers() == wanted), str(takers()))
+    check.equal("and each broker says so", warned(), set(range(BROKERS)))
+
 
 def check_groups(cluster):
     check = cluster.checks

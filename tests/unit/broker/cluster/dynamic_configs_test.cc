@@ -36,6 +36,8 @@ struct Rig {
     std::size_t loaded = 0;
     std::string hidden;  // by its ACL
     std::map<std::string, zk::ErrorCode> fail_once;
+    std::int64_t folder_czxid = 1;  // of /config/changes
+    std::int32_t notices_made = 0;
     std::unique_ptr<zk::Client> client;
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
     DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); }};
@@ -63,6 +65,7 @@ struct Rig {
         tree[path] = {R"({"version":1,"config":{)" + settings + "}}", 0};
     }
     void notify(const std::string& name, const std::string& entity, std::int64_t ctime) {
+        ++notices_made;
         tree["/config/changes/" + name] = {R"({"version":2,"entity_path":")" + entity + "\"}",
                                            ctime};
     }
@@ -117,7 +120,11 @@ struct Rig {
                 names.insert(names.begin(), name.substr(path.size() + 1));
             }
         }
-        return answer_to(request.xid, 9, zk::ErrorCode::ok, zk::GetChildren2Response{names, {}});
+        zk::Stat stat;
+        stat.czxid = folder_czxid;
+        stat.num_children = static_cast<std::int32_t>(names.size());
+        stat.cversion = 2 * notices_made - stat.num_children;
+        return answer_to(request.xid, 9, zk::ErrorCode::ok, zk::GetChildren2Response{names, stat});
     }
 };
 
@@ -381,12 +388,16 @@ TEST_CASE("a change is followed that was made before the first list of notices c
     rig.fail_once["/config/changes"] = zk::ErrorCode::connection_loss;
     rig.attach();
     rig.serve();
-    REQUIRE(rig.changed.back() == "topics/t");
+    REQUIRE(rig.configs.of("topics/t").size() == 1);
     rig.put("/config/topics/t", R"("retention.ms":"-1")");
     rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis);
     rig.loop.advance(1s);
     rig.serve();
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"retention.ms", "-1"}});
+    REQUIRE(rig.loaded == 0);
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.loaded == 1);
 }
 
 TEST_CASE("a shorter default waits for an earlier change of a topic that has to be read again") {
@@ -404,7 +415,9 @@ TEST_CASE("a shorter default waits for an earlier change of a topic that has to 
     rig.notify("config_change_2", "brokers/<default>", rig.loop.wall_now().millis);
     rig.fail_once[path] = error;
     rig.fire();
-    rig.configs.refresh("brokers/<default>", [] {});
+    std::size_t applied = 0;
+    rig.configs.refresh("brokers/<default>", [&] { applied += rig.changed.size(); });
+    rig.configs.catch_up([&] { applied += rig.changed.size(); });
     rig.serve();
     REQUIRE(rig.changed.empty());
 
@@ -420,6 +433,70 @@ TEST_CASE("a shorter default waits for an earlier change of a topic that has to 
     }
     rig.serve();
     REQUIRE(rig.changed == std::vector<std::string>{"brokers/<default>", "topics/t"});
+    REQUIRE(applied == 4);
+}
+
+TEST_CASE("neither the end of the session nor a forbidden read releases a held default") {
+    Rig rig;
+    rig.put("/config/topics/a", "");
+    rig.put("/config/topics/t", "");
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis);
+    rig.notify("config_change_2", "brokers/<default>", rig.loop.wall_now().millis);
+    rig.notify("config_change_3", "topics/a", rig.loop.wall_now().millis);
+    rig.hidden = GENERATE("", "/config/topics/a");
+    rig.fail_once["/config/topics/t"] = zk::ErrorCode::throttled_op;
+    rig.fire();
+    bool is_refreshed = false;
+    rig.configs.refresh("brokers/<default>", [&] { is_refreshed = true; });
+    rig.serve();
+    rig.fail_once["/config/topics/t"] = zk::ErrorCode::session_expired;
+    rig.loop.advance(1s);
+    rig.serve();
+    rig.configs.detach();
+    rig.loop.advance(1s);
+    REQUIRE(rig.changed.empty());
+    REQUIRE(is_refreshed);
+}
+
+TEST_CASE("all settings are read again if a notice was removed before it was read") {
+    Rig rig;
+    rig.put("/config/topics/t", "");
+    rig.notify("config_change_1", "topics/t", rig.loop.wall_now().millis);
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    rig.put("/config/topics/t", R"("retention.ms":"-1")");
+    rig.put("/config/clients/c", R"("producer_byte_rate":"5")");
+    rig.tree["/config/clients"] = {};
+    SECTION("before the listing") {
+        ++rig.notices_made;
+    }
+    SECTION("after the listing") {
+        rig.notify("config_change_2", "topics/t", rig.loop.wall_now().millis);
+        rig.fail_once["/config/changes/config_change_2"] = zk::ErrorCode::no_node;
+    }
+    SECTION("with its folder, whose numbers start again") {
+        ++rig.folder_czxid;
+    }
+    rig.fire();
+    rig.notify("config_change_3", "brokers/<default>", rig.loop.wall_now().millis);
+    rig.fire();
+    REQUIRE(rig.changed.empty());
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.configs.of("topics/t").size() == 1);
+    REQUIRE(rig.configs.of("clients/c").size() == 1);
+    REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
+
+    rig.changed.clear();
+    rig.tree.erase("/config/changes/config_change_1");
+    rig.fire();
+    rig.loop.advance(1s);
+    rig.serve();
+    REQUIRE(rig.changed.empty());
 }
 
 TEST_CASE("a read that is lost and then forbidden holds up no other change") {
