@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::string_view kTopicPrefix = "topics/";
 constexpr Duration kRetry = 500ms;
+// The client refuses every request, also the controller's, once too many are outstanding.
+constexpr std::size_t kReloadsAtOnce = 1'000;
 // As Kafka: every broker has seen a notice by then.
 constexpr std::int64_t kNoticeAgeMaxMs = 15LL * 60 * 1000;
 
@@ -124,20 +126,36 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     });
     read_notices(false, nullptr);
     reload(loading);
-    read_topics(loading);
+    read_topics(loading, hold_changes());
 }
 
 void DynamicConfigs::reload(const Loading& loading) {
-    const Loading hold = hold_changes();
-    load(std::string(paths::kAllBrokersEntity), loading, hold);
-    load(paths::broker_entity(x_broker_id), loading, hold);
+    std::vector<std::string> entities{std::string(paths::kAllBrokersEntity),
+                                      paths::broker_entity(x_broker_id)};
     for (const auto& [entity, config] : x_configs) {
         if (entity.starts_with(kTopicPrefix) || api::is_sparse_entity(entity)) {
-            load(entity, loading, hold);
+            entities.push_back(entity);
         }
     }
+    load_in_parts(std::move(entities), loading);
     for (const char* folder : {"users", "clients", "ips", "groups"}) {
         read_folder(folder, loading);
+    }
+}
+
+void DynamicConfigs::load_in_parts(std::vector<std::string> entities, const Loading& loading) {
+    const auto end =
+        entities.begin() + static_cast<std::ptrdiff_t>(std::min(entities.size(), kReloadsAtOnce));
+    const std::vector<std::string> part(entities.begin(), end);
+    entities.erase(entities.begin(), end);
+    const Loading hold = begin_loading(
+        [this, loading, whole = hold_changes(), rest = std::move(entities)]() mutable {
+            if (!rest.empty()) {
+                load_in_parts(std::move(rest), loading);
+            }
+        });
+    for (const std::string& entity : part) {
+        load(entity, loading, hold);
     }
 }
 
@@ -262,40 +280,43 @@ void DynamicConfigs::later(std::function<void()> read) {
     });
 }
 
-void DynamicConfigs::read_topics(const Loading& loading) {
+void DynamicConfigs::read_topics(const Loading& loading, const Loading& hold) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (!is_current(session)) {
             return;
         }
         x_topics_pace.when_due([this, session] {
             if (is_current(session)) {
-                read_topics(nullptr);
+                read_topics(nullptr, nullptr);
             }
         });
     };
     x_client->get_children(paths::kTopicConfigs, on_event,
-                           [this, loading, session = std::weak_ptr(x_session)](
+                           [this, loading, hold, session = std::weak_ptr(x_session)](
                                const zk::Answer<zk::NodeChildren>& answer) {
                                if (!is_current(session)) {
                                    return;
                                }
                                if (!answer.ok()) {
-                                   later([this, loading] { read_topics(loading); });
+                                   later([this, loading, next = hold_for_retry(answer.error)] {
+                                       read_topics(loading, next);
+                                   });
                                    return;
                                }
-                               take_topics(answer.value.names, loading);
+                               take_topics(answer.value.names, loading, hold);
                            });
 }
 
 // Every new topic brings the list of all: a name that is known costs one look-up and no copy.
-void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Loading& loading) {
+void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Loading& loading,
+                                 const Loading& hold) {
     ++x_listing;
     x_topics_pace.listed(names.size());
     for (const std::string& name : names) {
         const auto [listed, is_new] = x_topics.try_emplace(name);
         listed->second = x_listing;
         if (is_new) {
-            load(paths::topic_entity(name), loading);
+            load(paths::topic_entity(name), loading, hold);
         }
     }
     if (x_topics.size() == names.size()) {

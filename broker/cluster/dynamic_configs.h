@@ -68,10 +68,12 @@ class DynamicConfigs {
     // Reads all entities except the topics that are not known yet.
     void reload(const Loading& loading);
     void reload_soon();
+    void load_in_parts(std::vector<std::string> entities, const Loading& loading);
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
-    void read_topics(const Loading& loading);
-    void take_topics(const std::vector<std::string>& names, const Loading& loading);
+    void read_topics(const Loading& loading, const Loading& hold);
+    void take_topics(const std::vector<std::string>& names, const Loading& loading,
+                     const Loading& hold);
     // All entities in a folder below /config, and the clients of users.
     void read_folder(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);

@@ -499,6 +499,24 @@ TEST_CASE("all settings are read again if a notice was removed before it was rea
     REQUIRE(rig.changed.empty());
 }
 
+TEST_CASE("reading all settings again leaves room for the requests of the controller") {
+    Rig rig;
+    for (int i = 0; i < 1'500; ++i) {
+        rig.put(fmt::format("/config/topics/t{}", i), "");
+    }
+    rig.attach();
+    rig.serve();
+    rig.changed.clear();
+    ++rig.notices_made;
+    rig.fire();
+    rig.loop.advance(1s);
+    while (rig.changed.empty()) {
+        REQUIRE(millrace::testing::split_requests(rig.peer->received).size() < 1'100);
+        rig.serve_one_round();
+    }
+    REQUIRE(rig.changed.size() == 1'502);
+}
+
 TEST_CASE("a read that is lost and then forbidden holds up no other change") {
     const std::string path = GENERATE("/config/changes/config_change_1", "/config/topics/a");
     Rig rig;
@@ -550,7 +568,9 @@ TEST_CASE("a new session reads again what may have changed without it") {
 
 TEST_CASE("a new session applies a default only together with the settings of topics") {
     Rig rig;
-    rig.put("/config/topics/t", "");
+    if (GENERATE(true, false)) {
+        rig.put("/config/topics/t", "");
+    }
     rig.attach();
     rig.serve();
     rig.configs.detach();
@@ -562,6 +582,7 @@ TEST_CASE("a new session applies a default only together with the settings of to
          millrace::testing::split_requests(std::exchange(rig.peer->received, {}))) {
         REQUIRE((rig.changed.empty() || !rig.configs.of("topics/t").empty()));
         rig.peer->send(rig.answer(request));
+        rig.loop.run_until_idle();
     }
     rig.serve();
     REQUIRE(std::ranges::count(rig.changed, "brokers/<default>") == 1);
