@@ -1,14 +1,10 @@
 #include "broker/cluster/dynamic_configs.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
 #include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
-#include "broker/settings/keep_records.h"
-#include "broker/settings/topic_values.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -17,7 +13,6 @@ namespace paths = controller::paths;
 
 namespace {
 
-constexpr std::string_view kTopicPrefix = "topics/";
 constexpr Duration kRetry = 500ms;
 // The client refuses every request, also the controller's, once too many are outstanding.
 constexpr std::size_t kReloadsAtOnce = 1'000;
@@ -37,6 +32,12 @@ std::uint32_t creations_between(const zk::Stat& before, const zk::Stat& after) {
     return (twice(after) - twice(before)) / 2;
 }
 
+// Any other error may last forever, as that of a forbidden znode does.
+bool is_passing(zk::ErrorCode error) {
+    using enum zk::ErrorCode;
+    return is_transient(error) || error == session_expired || error == auth_failed;
+}
+
 // With zookeeper.set.acl Java brokers hide the znodes of users, which hold credentials.
 void warn_unreadable(const std::string& entity) {
     log_warning(
@@ -45,118 +46,77 @@ void warn_unreadable(const std::string& entity) {
         paths::config(entity));
 }
 
-// The topic may keep its records longer than the broker's defaults would.
-void stop_deletions(const std::string& entity, std::string_view why,
-                    controller::ConfigMap& config) {
-    log_error("config",
-              "settings of {}: {}; retention and compaction are off for this topic until the "
-              "znode {} is corrected",
-              entity, why, paths::config(entity));
-    config["cleanup.policy"] = "delete";
-    config["retention.bytes"] = "-1";
-    config["retention.ms"] = "-1";
-}
-
-// A value that cannot be read leaves the present one in force, which may be min.insync.replicas.
-controller::ConfigMap read_topic_config(const std::string& entity,
-                                        const controller::ConfigMap& config,
-                                        const controller::ConfigMap& present) {
-    settings::StoredTopicValues stored = settings::read_stored_topic_values(config);
-    const auto is_unreadable = [&](const settings::DeletionSetting& setting) {
-        const std::string name(setting.topic_name);
-        return config.contains(name) && !stored.readable.contains(name);
-    };
-    const bool stops_deletions = std::ranges::any_of(settings::kDeletionSettings, is_unreadable);
-    for (const auto& [name, value] : present) {
-        if (config.contains(name)) {
-            stored.readable.try_emplace(name, value);
-        }
-    }
-    if (stops_deletions) {
-        stop_deletions(entity, fmt::to_string(fmt::join(stored.remarks, "; ")), stored.readable);
-    } else {
-        for (const std::string& remark : stored.remarks) {
-            log_warning("config", "settings of {}: {}; using the previous value or the default",
-                        entity, remark);
-        }
-    }
-    return std::move(stored.readable);
-}
-
-// What stands in for the unreadable znode of a topic, of this broker or of all brokers.
-controller::ConfigMap keeping_all_records(const std::string& entity, std::string_view why) {
-    controller::ConfigMap config;
-    if (entity.starts_with(kTopicPrefix)) {
-        stop_deletions(entity, why, config);
-        return config;
-    }
-    log_error("config",
-              "settings of {}: {}; the broker's defaults for retention and compaction delete "
-              "nothing until the znode {} is corrected",
-              entity, why, paths::config(entity));
-    for (const settings::DeletionSetting& setting : settings::kDeletionSettings) {
-        config.emplace(setting.broker_name, setting.keeps_all);
-    }
-    return config;
-}
-
 }  // namespace
 
 DynamicConfigs::DynamicConfigs(runtime::Loop& loop,
-                               std::function<void(const std::string&)> on_change)
-    : x_loop(loop), x_on_change(std::move(on_change)), x_session(std::make_shared<int>()) {}
+                               std::function<void(const std::string&)> on_change,
+                               KnownConfigs::HasReplica has_replica)
+    : x_loop(loop),
+      x_on_change(std::move(on_change)),
+      x_known(std::move(has_replica)),
+      x_session(std::make_shared<int>()) {}
 
 void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
                             std::function<void()> on_loaded) {
     detach();
     x_client = &client;
-    x_broker_id = broker_id;
+    x_known.begin_session(broker_id);
     x_is_reload_due = false;
     x_notices.clear();
+    x_refused.clear();
     // A topic whose read was lost with the session is new again.
     std::erase_if(x_topics, [this](const auto& listed) {
-        return !x_configs.contains(paths::topic_entity(listed.first));
+        return !x_known.contains(paths::topic_entity(listed.first));
     });
-    const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
-        when_applied([session = std::weak_ptr(x_session), on_loaded] {
-            if (!session.expired()) {
-                on_loaded();
-            }
-        });
+    const Loading loading = begin_applying([this, on_loaded = std::move(on_loaded)] {
+        load_all({x_refused.begin(), x_refused.end()}, on_loaded);
     });
-    read_notices(false, nullptr);
+    read_notices(false);
     reload(loading);
-    read_topics(loading, hold_changes());
+    read_topics(loading);
 }
 
 void DynamicConfigs::reload(const Loading& loading) {
-    std::vector<std::string> entities{std::string(paths::kAllBrokersEntity),
-                                      paths::broker_entity(x_broker_id)};
-    for (const auto& [entity, config] : x_configs) {
-        if (entity.starts_with(kTopicPrefix) || api::is_sparse_entity(entity)) {
-            entities.push_back(entity);
-        }
-    }
-    load_in_parts(std::move(entities), loading);
+    x_known.mark_all_stale();
+    advance();
     for (const char* folder : {"users", "clients", "ips", "groups"}) {
         read_folder(folder, loading);
     }
 }
 
-void DynamicConfigs::load_in_parts(std::vector<std::string> entities, const Loading& loading) {
-    const auto end =
-        entities.begin() + static_cast<std::ptrdiff_t>(std::min(entities.size(), kReloadsAtOnce));
-    const std::vector<std::string> part(entities.begin(), end);
-    entities.erase(entities.begin(), end);
-    const Loading hold = begin_loading(
-        [this, loading, whole = hold_changes(), rest = std::move(entities)]() mutable {
-            if (!rest.empty()) {
-                load_in_parts(std::move(rest), loading);
-            }
-        });
-    for (const std::string& entity : part) {
-        load(entity, loading, hold);
+// Each step begins when the one before has all its answers.
+void DynamicConfigs::advance() {
+    if (x_client == nullptr || !x_step.expired() || (x_known.is_settled() && x_waiting.empty())) {
+        return;
     }
+    const auto begin_step = [this](std::function<void()> then) {
+        Loading step = begin_loading(std::move(then));
+        x_step = step;
+        return step;
+    };
+    if (x_known.take_need_of_listing()) {
+        mark_listed_topics(begin_step([this] { advance(); }));
+    } else if (const auto part = x_known.take_stale(kReloadsAtOnce); !part.empty()) {
+        load(part, begin_step([this] { advance(); }));
+    } else {
+        x_known.begin_check();
+        load(x_known.defaults(),
+             begin_step([this, count = x_waiting.size()] { end_check(count); }));
+    }
+}
+
+// Only the callers that were waiting when the check began know that their reads are covered by it.
+void DynamicConfigs::end_check(std::size_t waiting_before) {
+    if (const auto changed = x_known.end_check()) {
+        const auto end = x_waiting.begin() + static_cast<std::ptrdiff_t>(waiting_before);
+        const std::vector done(x_waiting.begin(), end);
+        x_waiting.erase(x_waiting.begin(), end);
+        std::ranges::for_each(*changed, std::ref(x_on_change));
+        for (const std::function<void()>& then : done) {
+            then();
+        }
+    }
+    advance();
 }
 
 // The last owner to let go calls back.
@@ -170,38 +130,22 @@ DynamicConfigs::Loading DynamicConfigs::begin_loading(std::function<void()> then
             }};
 }
 
-// A default and a topic's own value may both have changed, and one without the other could delete
-// records. So no change is applied while an earlier one may be missing.
-DynamicConfigs::Loading DynamicConfigs::hold_changes() {
-    Loading hold = x_hold.lock();
-    if (hold == nullptr) {
-        hold = begin_loading([this] {
-            std::ranges::for_each(std::exchange(x_held_changes, {}), std::ref(x_on_change));
-            end_waiting();
+DynamicConfigs::Loading DynamicConfigs::begin_applying(std::function<void()> then) {
+    return begin_loading([this, then = std::move(then)] {
+        x_waiting.emplace_back([session = std::weak_ptr(x_session), then] {
+            if (!session.expired()) {
+                then();
+            }
         });
-        x_hold = hold;
-    }
-    return hold;
-}
-
-// A znode that is forbidden or missing may stay so forever, so its read holds nothing.
-DynamicConfigs::Loading DynamicConfigs::hold_for_retry(zk::ErrorCode error) {
-    using enum zk::ErrorCode;
-    const bool is_passing = is_transient(error) || error == session_expired || error == auth_failed;
-    return is_passing ? hold_changes() : nullptr;
+        advance();
+    });
 }
 
 void DynamicConfigs::when_applied(std::function<void()> then) {
-    if (x_hold.expired()) {
+    if (x_client == nullptr || x_step.expired()) {
         then();
     } else {
         x_waiting.push_back(std::move(then));
-    }
-}
-
-void DynamicConfigs::end_waiting() {
-    for (const std::function<void()>& then : std::exchange(x_waiting, {})) {
-        then();
     }
 }
 
@@ -214,17 +158,24 @@ void DynamicConfigs::load_all(const std::vector<std::string>& entities,
     if (x_client == nullptr) {
         return;
     }
-    const Loading loading = begin_loading(std::move(then));
-    for (const std::string& entity : entities) {
-        load(entity, loading);
-    }
+    // What stands in for a forbidden znode lacks the rest of its settings, such as those of a mirror.
+    load(entities, begin_applying([this, entities, then = std::move(then)] {
+             if (std::ranges::any_of(
+                     entities, [this](const auto& entity) { return x_refused.contains(entity); })) {
+                 later([this, entities, then] { load_all(entities, then); });
+             } else {
+                 then();
+             }
+         }));
 }
 
 void DynamicConfigs::detach() {
     x_client = nullptr;
     x_session = std::make_shared<int>();
-    x_hold.reset();  // the held changes wait for the next session
-    end_waiting();
+    x_step.reset();
+    for (const std::function<void()>& then : std::exchange(x_waiting, {})) {
+        then();
+    }
 }
 
 void DynamicConfigs::refresh(const std::string& entity, std::function<void()> then) {
@@ -232,20 +183,20 @@ void DynamicConfigs::refresh(const std::string& entity, std::function<void()> th
         then();
         return;
     }
-    x_client->get_data(
-        paths::config(entity), {},
-        [this, entity, then = std::move(then)](const zk::Answer<zk::NodeData>& answer) {
-            take(entity, answer);
-            if (answer.ok() || answer.error == zk::ErrorCode::no_node) {
-                when_applied(then);
-            } else {
-                then();
-            }
-        });
+    x_client->get_data(paths::config(entity), {},
+                       [this, entity, then = std::move(then), session = std::weak_ptr(x_session)](
+                           const zk::Answer<zk::NodeData>& answer) {
+                           if (is_current(session) && !is_passing(answer.error)) {
+                               take(entity, answer);
+                               when_applied(then);
+                           } else {
+                               then();
+                           }
+                       });
 }
 
-// A session's events and answers come in order. A change arrives in four steps, each asked for when the one before has come: the watch
-// event, the list of notices, the notice, the settings. So it is in force after four round trips, however many entities there are.
+// A session's events and answers come in order. A change is read in four steps, each asked for when the one before has come: the watch
+// event, the list of notices, the notice, the settings. So it is known after four round trips, however many entities there are.
 void DynamicConfigs::catch_up(std::function<void()> then) {
     after_round_trips(4, std::move(then));
 }
@@ -266,12 +217,6 @@ void DynamicConfigs::after_round_trips(int count, std::function<void()> then) {
         });
 }
 
-const controller::ConfigMap& DynamicConfigs::of(const std::string& entity) const {
-    static const controller::ConfigMap kNone;
-    const auto found = x_configs.find(entity);
-    return found == x_configs.end() ? kNone : found->second;
-}
-
 void DynamicConfigs::later(std::function<void()> read) {
     x_loop.run_after(kRetry, [this, session = std::weak_ptr(x_session), read = std::move(read)] {
         if (is_current(session)) {
@@ -280,43 +225,59 @@ void DynamicConfigs::later(std::function<void()> read) {
     });
 }
 
-void DynamicConfigs::read_topics(const Loading& loading, const Loading& hold) {
+void DynamicConfigs::read_topics(const Loading& loading) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (!is_current(session)) {
             return;
         }
         x_topics_pace.when_due([this, session] {
             if (is_current(session)) {
-                read_topics(nullptr, nullptr);
+                read_topics(nullptr);
             }
         });
     };
     x_client->get_children(paths::kTopicConfigs, on_event,
-                           [this, loading, hold, session = std::weak_ptr(x_session)](
+                           [this, loading, session = std::weak_ptr(x_session)](
                                const zk::Answer<zk::NodeChildren>& answer) {
                                if (!is_current(session)) {
                                    return;
                                }
                                if (!answer.ok()) {
-                                   later([this, loading, next = hold_for_retry(answer.error)] {
-                                       read_topics(loading, next);
-                                   });
+                                   later([this, loading] { read_topics(loading); });
                                    return;
                                }
-                               take_topics(answer.value.names, loading, hold);
+                               take_topics(answer.value.names, loading != nullptr);
                            });
 }
 
+// A topic that had no znode may have got one with its exemption.
+void DynamicConfigs::mark_listed_topics(const Loading& step) {
+    const auto on_names = [this, step, session = std::weak_ptr(x_session)](
+                              const zk::Answer<zk::NodeChildren>& answer) {
+        if (!is_current(session)) {
+            return;
+        }
+        if (is_passing(answer.error)) {
+            later([this, step] { mark_listed_topics(step); });
+        }
+        for (const std::string& name : answer.value.names) {
+            x_known.mark_stale(paths::topic_entity(name));
+        }
+    };
+    x_client->get_children(paths::kTopicConfigs, {}, on_names);
+}
+
 // Every new topic brings the list of all: a name that is known costs one look-up and no copy.
-void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Loading& loading,
-                                 const Loading& hold) {
+void DynamicConfigs::take_topics(const std::vector<std::string>& names, bool in_parts) {
     ++x_listing;
     x_topics_pace.listed(names.size());
     for (const std::string& name : names) {
         const auto [listed, is_new] = x_topics.try_emplace(name);
         listed->second = x_listing;
-        if (is_new) {
-            load(paths::topic_entity(name), loading, hold);
+        if (is_new && in_parts) {
+            x_known.mark_stale(paths::topic_entity(name));
+        } else if (is_new) {
+            load(paths::topic_entity(name), nullptr);
         }
     }
     if (x_topics.size() == names.size()) {
@@ -325,7 +286,7 @@ void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Lo
     std::erase_if(x_topics, [this](const auto& listed) {
         const bool is_gone = listed.second != x_listing;
         if (is_gone) {
-            x_configs.erase(paths::topic_entity(listed.first));
+            x_known.forget(paths::topic_entity(listed.first));
         }
         return is_gone;
     });
@@ -356,110 +317,83 @@ void DynamicConfigs::read_folder(const std::string& folder, const Loading& loadi
     x_client->get_children(paths::config(folder), {}, on_names);
 }
 
-void DynamicConfigs::load(const std::string& entity, const Loading& loading, const Loading& hold) {
-    x_client->get_data(
-        paths::config(entity), {},
-        [this, entity, loading, hold,
-         session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeData>& answer) {
-            if (!is_current(session)) {
-                return;
-            }
-            if (answer.ok() || answer.error == zk::ErrorCode::no_node) {
-                take(entity, answer);
-            } else if (answer.error == zk::ErrorCode::no_auth && api::is_sparse_entity(entity)) {
-                warn_unreadable(entity);
-            } else {
-                later([this, entity, loading, next = hold_for_retry(answer.error)] {
-                    load(entity, loading, next);
-                });
-            }
-        });
+void DynamicConfigs::load(const std::vector<std::string>& entities, const Loading& loading) {
+    for (const std::string& entity : entities) {
+        load(entity, loading);
+    }
+}
+
+void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
+    const auto on_data = [this, entity, loading, session = std::weak_ptr(x_session)](
+                             const zk::Answer<zk::NodeData>& answer) {
+        if (!is_current(session)) {
+            return;
+        }
+        if (is_passing(answer.error)) {
+            later([this, entity, loading] { load(entity, loading); });
+        } else {
+            take(entity, answer);
+        }
+    };
+    x_client->get_data(paths::config(entity), {}, on_data);
 }
 
 void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
-    if (answer.error == zk::ErrorCode::no_node) {
-        if (!entity.starts_with(kTopicPrefix)) {
-            tell_observer(entity, {});
-        }
-        x_configs.erase(entity);
-        if (entity.starts_with(kTopicPrefix)) {
-            x_topics.erase(entity.substr(kTopicPrefix.size()));
-        }
-        tell_change(entity);
+    const bool is_missing = answer.error == zk::ErrorCode::no_node;
+    if (answer.ok() || is_missing) {
+        x_refused.erase(entity);
+    } else if (!x_known.is_topic_or_defaults(entity)) {
+        warn_unreadable(entity);
+        return;
+    } else if (x_refused.insert(entity).second) {
+        retry_refused(entity);
+    } else {
         return;
     }
-    if (!answer.ok()) {
-        return;
-    }
-    auto config = controller::decode_config(answer.value.data);
-    if (!config && (x_configs.contains(entity) || api::is_sparse_entity(entity))) {
-        log_error("config", "settings of {}: {}; the present ones stay", entity,
-                  config.error().message);
-        return;
-    }
-    if (!config) {
-        config = keeping_all_records(entity, config.error().message);
-    }
-    if (entity.starts_with(kTopicPrefix)) {
-        config = read_topic_config(entity, *config, of(entity));
-    }
-    // The znode of a new topic has not been written again.
-    if (!entity.starts_with(kTopicPrefix) ||
-        (x_configs.contains(entity) && answer.value.stat.version > 0)) {
-        tell_observer(entity, *config);
-    }
-    if (entity.starts_with(kTopicPrefix)) {
-        x_configs[entity] = *config;
+    if (entity.starts_with(kTopicPrefix) && is_missing) {
+        x_topics.erase(entity.substr(kTopicPrefix.size()));
+    } else if (entity.starts_with(kTopicPrefix)) {
         x_topics.try_emplace(entity.substr(kTopicPrefix.size()));
-    } else if (config->empty()) {
-        x_configs.erase(entity);
-    } else {
-        x_configs[entity] = *config;
     }
-    tell_change(entity);
-}
-
-void DynamicConfigs::tell_observer(const std::string& entity,
-                                   const controller::ConfigMap& after) const {
-    if (x_observer && of(entity) != after) {
-        x_observer(entity, of(entity), after);
-    }
-}
-
-void DynamicConfigs::tell_change(const std::string& entity) {
-    if (!x_hold.expired() && !api::is_sparse_entity(entity)) {
-        x_held_changes.insert(entity);
-    } else {
+    if (x_known.take(entity, answer)) {
         x_on_change(entity);
     }
+    advance();
 }
 
-void DynamicConfigs::read_notices(bool apply, const Loading& hold) {
+// No notice announces the change of an ACL.
+void DynamicConfigs::retry_refused(const std::string& entity) {
+    later([this, entity] {
+        if (x_refused.contains(entity)) {
+            load(entity, begin_loading([this, entity] { retry_refused(entity); }));
+        }
+    });
+}
+
+void DynamicConfigs::read_notices(bool apply) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (is_current(session)) {
-            read_notices(true, nullptr);
+            read_notices(true);
         }
     };
-    x_client->get_children(
-        paths::kConfigChanges, on_event,
-        [this, apply, hold,
-         session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeChildren>& answer) {
-            if (!is_current(session)) {
-                return;
-            }
-            if (!answer.ok()) {
-                // Settings that are read meanwhile may change before there is a watch.
-                later([this, next = hold_for_retry(answer.error)] { read_notices(true, next); });
-                return;
-            }
-            take_notices(answer.value, apply, hold);
-        });
+    x_client->get_children(paths::kConfigChanges, on_event,
+                           [this, apply, session = std::weak_ptr(x_session)](
+                               const zk::Answer<zk::NodeChildren>& answer) {
+                               if (!is_current(session)) {
+                                   return;
+                               }
+                               if (!answer.ok()) {
+                                   // Settings that are read meanwhile may change before there is a watch.
+                                   later([this] { read_notices(true); });
+                                   return;
+                               }
+                               take_notices(answer.value, apply);
+                           });
 }
 
 // Every change brings the list of all notices of the last 15 minutes. A known notice costs one
 // look-up and no copy, because a burst of changes leaves tens of thousands.
-void DynamicConfigs::take_notices(const zk::NodeChildren& listing, bool apply,
-                                  const Loading& hold) {
+void DynamicConfigs::take_notices(const zk::NodeChildren& listing, bool apply) {
     const zk::Stat before = std::exchange(x_notice_folder, listing.stat);
     const bool is_new_folder = before.czxid != listing.stat.czxid;
     if (is_new_folder) {
@@ -485,29 +419,27 @@ void DynamicConfigs::take_notices(const zk::NodeChildren& listing, bool apply,
         reload_soon();
     }
     for (const std::string_view name : fresh) {
-        read_notice(std::string(name), apply, hold);
+        read_notice(std::string(name), apply);
     }
 }
 
-void DynamicConfigs::read_notice(const std::string& name, bool apply, const Loading& hold) {
+void DynamicConfigs::read_notice(const std::string& name, bool apply) {
     x_notices[name].made_ms = x_loop.wall_now().millis;
     x_client->get_data(
         notice_path(name), {},
-        [this, name, apply, hold,
+        [this, name, apply,
          session = std::weak_ptr(x_session)](const zk::Answer<zk::NodeData>& answer) {
             if (!is_current(session)) {
                 return;
             }
-            if (answer.error == zk::ErrorCode::no_node) {
-                if (apply) {
-                    reload_soon();
-                }
+            if (is_passing(answer.error)) {
+                later([this, name, apply] { read_notice(name, apply); });
                 return;
             }
             if (!answer.ok()) {
-                later([this, name, apply, next = hold_for_retry(answer.error)] {
-                    read_notice(name, apply, next);
-                });
+                if (apply) {
+                    reload_soon();
+                }
                 return;
             }
             std::int64_t& made_ms = x_notices[name].made_ms;
@@ -521,11 +453,9 @@ void DynamicConfigs::read_notice(const std::string& name, bool apply, const Load
             made_ms = std::max(made_ms, answer.value.stat.ctime);
             const auto entity = controller::decode_config_change(answer.value.data);
             if (!entity) {
-                return;
-            }
-            if (entity->starts_with(kTopicPrefix) || *entity == paths::kAllBrokersEntity ||
-                *entity == paths::broker_entity(x_broker_id) || api::is_sparse_entity(*entity)) {
-                load(*entity, nullptr, hold);
+                reload_soon();
+            } else if (x_known.is_topic_or_defaults(*entity) || api::is_sparse_entity(*entity)) {
+                load(*entity, nullptr);
             }
         });
 }
@@ -537,9 +467,12 @@ void DynamicConfigs::reload_soon() {
     }
     log_warning("config", "this broker may have missed a notice in {}; it reads all settings again",
                 paths::kConfigChanges);
-    later([this, hold = hold_changes()] {
-        x_is_reload_due = false;
-        reload(nullptr);
+    later([this] {
+        // Held changes come into force first, however many notices are lost.
+        begin_applying([this] {
+            x_is_reload_due = false;
+            reload(nullptr);
+        });
     });
 }
 

@@ -1,17 +1,16 @@
-// The settings that the coordinators hold, of topics, groups, quota entities, this broker and all brokers: read at start, kept current by watches on
-// new topics and by the notices of changes that every tool writes.
+// The settings that the coordinators hold, of topics, groups, quota entities, this broker and all brokers. They are read at the start and
+// kept current by watches and by the notices of changes that every tool writes.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
-#include "broker/metadata/zk_records.h"
+#include "broker/cluster/known_configs.h"
 #include "broker/network/listing_pace.h"
 #include "lib/runtime/loop.h"
 #include "lib/zk/client.h"
@@ -21,8 +20,9 @@ namespace millrace::broker::server {
 // Entities are named as controller::paths::topic_entity and its like do.
 class DynamicConfigs {
  public:
-    // on_change is told of every entity whose settings were read. loop outlives the object.
-    DynamicConfigs(runtime::Loop& loop, std::function<void(const std::string& entity)> on_change);
+    // on_change is told of an entity when the settings that were read for it are in force. loop outlives the object.
+    DynamicConfigs(runtime::Loop& loop, std::function<void(const std::string& entity)> on_change,
+                   KnownConfigs::HasReplica has_replica);
 
     // Reads everything, again after an earlier session, and watches; the client stays valid until detach. on_loaded runs once
     // all is read.
@@ -32,20 +32,16 @@ class DynamicConfigs {
     // Reads one entity again; then runs in a later turn, or at once without a session.
     void refresh(const std::string& entity, std::function<void()> then);
 
-    // Reads these until the coordinators have answered; then is dropped with the session.
+    // Reads these until the coordinators allow it and answer. then runs when they are in force, and is dropped with the session.
     void load_all(const std::vector<std::string>& entities, std::function<void()> then);
 
     // then runs when every change that was announced before this call has been read, or when the coordinators fail to answer.
     void catch_up(std::function<void()> then);
 
-    // The observer is told when settings differ from those known, except for a new or deleted topic.
-    using Observer =
-        std::function<void(const std::string& entity, const controller::ConfigMap& before,
-                           const controller::ConfigMap& after)>;
-    void observe(Observer observer) { x_observer = std::move(observer); }
+    void observe(KnownConfigs::Observer observer) { x_known.observe(std::move(observer)); }
 
-    // Empty when the entity has none.
-    const controller::ConfigMap& of(const std::string& entity) const;
+    // The settings in force; empty when the entity has none.
+    const controller::ConfigMap& of(const std::string& entity) const { return x_known.of(entity); }
 
  private:
     // Counts what is still to be read.
@@ -59,46 +55,44 @@ class DynamicConfigs {
         return !session.expired() && x_client != nullptr;
     }
     Loading begin_loading(std::function<void()> then) const;
-    // on_change is told of topics and brokers only when every copy of the result is gone.
-    Loading hold_changes();
-    Loading hold_for_retry(zk::ErrorCode error);
-    // then runs when no change is held, or when the session ends.
+    // Like begin_loading, but then also waits for a check of the defaults.
+    Loading begin_applying(std::function<void()> then);
+    // then runs when all that has been read is in force, or when the session ends.
     void when_applied(std::function<void()> then);
-    void end_waiting();
+    // Reads what is stale and checks the defaults, until no change is held and no caller waits.
+    void advance();
+    void end_check(std::size_t waiting_before);
     // Reads all entities except the topics that are not known yet.
     void reload(const Loading& loading);
     void reload_soon();
-    void load_in_parts(std::vector<std::string> entities, const Loading& loading);
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
-    void read_topics(const Loading& loading, const Loading& hold);
-    void take_topics(const std::vector<std::string>& names, const Loading& loading,
-                     const Loading& hold);
+    void read_topics(const Loading& loading);
+    void mark_listed_topics(const Loading& step);
+    void take_topics(const std::vector<std::string>& names, bool in_parts);
     // All entities in a folder below /config, and the clients of users.
     void read_folder(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);
-    // Until the coordinators have answered. The hold is kept for one attempt.
-    void load(const std::string& entity, const Loading& loading, const Loading& hold = nullptr);
+    // Until the coordinators have answered or refused.
+    void load(const std::string& entity, const Loading& loading);
+    void load(const std::vector<std::string>& entities, const Loading& loading);
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
-    void tell_observer(const std::string& entity, const controller::ConfigMap& after) const;
-    void tell_change(const std::string& entity);
-    void read_notices(bool apply, const Loading& hold);
-    void take_notices(const zk::NodeChildren& listing, bool apply, const Loading& hold);
-    void read_notice(const std::string& name, bool apply, const Loading& hold);
+    void retry_refused(const std::string& entity);
+    void read_notices(bool apply);
+    void take_notices(const zk::NodeChildren& listing, bool apply);
+    void read_notice(const std::string& name, bool apply);
     void drop_when_old(const std::string& name, std::int64_t age_ms);
 
     runtime::Loop& x_loop;
     std::function<void(const std::string&)> x_on_change;
-    Observer x_observer;
     zk::Client* x_client = nullptr;
-    std::int32_t x_broker_id = -1;
-    std::map<std::string, controller::ConfigMap> x_configs;
+    KnownConfigs x_known;
     // Topics whose settings are read or asked for, and the last listing that had them.
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
-    Loading::weak_type x_hold;
-    std::set<std::string> x_held_changes;
-    std::vector<std::function<void()>> x_waiting;  // for the end of the hold
+    Loading::weak_type x_step;                     // of advance, while it is under way
+    std::vector<std::function<void()>> x_waiting;  // for the next check
+    std::set<std::string> x_refused;  // entities that are read again until that is allowed
     bool x_is_reload_due = false;
     zk::Stat x_notice_folder;  // at the last listing
     ListingPace x_topics_pace{x_loop};

@@ -1,8 +1,7 @@
 #include "broker/server/node.h"
 
-#include <map>
-
 #include <algorithm>
+
 #include "broker/api/call/config_entries.h"
 #include "broker/api/call/handlers.h"
 #include "broker/backup/service/backup_service.h"
@@ -41,7 +40,11 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
       x_deleted_topics(
           runtime.loop, x_session, x_metadata,
           [this](const auto& topics) { api::forget_deleted_topics(*x_services, topics); }),
-      x_configs(runtime.loop, [this](const std::string& entity) { config_changed(entity); }),
+      x_configs(
+          runtime.loop, [this](const std::string& entity) { config_changed(entity); },
+          [this](const std::string& topic) {
+              return x_replicas != nullptr && !x_replicas->of_topic(topic).empty();
+          }),
       x_scram_users(x_configs),
       x_offload(runtime.disk) {}
 
@@ -526,15 +529,7 @@ void Node::set_broker_config() {
 }
 
 void Node::apply_topic_settings(const std::optional<std::string>& only) {
-    std::map<std::string, log::LogConfig> by_topic;
-    for (replica::Partition* partition : only ? x_replicas->of_topic(*only) : x_replicas->all()) {
-        const std::string& topic = partition->id().topic;
-        const auto [at, is_new] = by_topic.try_emplace(topic);
-        if (is_new) {
-            at->second = topic_settings(topic).log;
-        }
-        api::set_replica_config(*x_services, *partition, at->second);
-    }
+    set_replica_configs(*x_services, only, std::bind_front(&Node::topic_settings, this));
     set_throttle_rates(*x_services);
     if (only) {
         set_throttled_replicas(*x_services, *only, topic_settings(*only));

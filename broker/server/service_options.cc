@@ -1,5 +1,8 @@
 #include "broker/server/service_options.h"
 
+#include <map>
+
+#include "broker/api/call/handlers.h"
 #include "broker/settings/protocol_version.h"
 #include "lib/runtime/processors.h"
 
@@ -58,6 +61,21 @@ ControllerDriverOptions controller_options(const settings::BrokerSettings& setti
     options.balance_every = settings.balance_leaders ? settings.leader_balance_every : 0s;
     options.request_timeout = settings.controller_request_timeout;
     return options;
+}
+
+void set_replica_configs(
+    api::Services& services, const std::optional<std::string>& only,
+    const std::function<settings::TopicSettings(const std::string&)>& settings_of) {
+    std::map<std::string, log::LogConfig> by_topic;
+    for (replica::Partition* partition :
+         only ? services.replicas.of_topic(*only) : services.replicas.all()) {
+        const std::string& topic = partition->id().topic;
+        const auto [at, is_new] = by_topic.try_emplace(topic);
+        if (is_new) {
+            at->second = settings_of(topic).log;
+        }
+        api::set_replica_config(services, *partition, at->second);
+    }
 }
 
 void set_throttle_rates(api::Services& services) {

@@ -15,7 +15,10 @@ replica::Replication::Options replication_options(const settings::BrokerSettings
 ControllerDriverOptions controller_options(const settings::BrokerSettings& settings,
                                            std::int32_t broker_id, const std::string& listener);
 
-// These two change while the broker runs.
+// These three change while the broker runs. The first is for the replicas of one topic, or for all.
+void set_replica_configs(
+    api::Services& services, const std::optional<std::string>& only,
+    const std::function<settings::TopicSettings(const std::string&)>& settings_of);
 void set_throttle_rates(api::Services& services);
 void set_throttled_replicas(api::Services& services, const std::string& topic,
                             const settings::TopicSettings& settings);

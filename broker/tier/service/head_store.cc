@@ -111,6 +111,12 @@ Job<bucket::Roll> HeadStore::read_roll() {
     co_return bucket::decode_roll(server::data_of(node));
 }
 
+Job<controller::ConfigMap> HeadStore::read_defaults() {
+    const Znodes::Node node = CO_TRY(
+        co_await x_znodes.get(controller::paths::config(controller::paths::kAllBrokersEntity)));
+    co_return node ? controller::decode_config(server::data_of(node)) : controller::ConfigMap();
+}
+
 Job<bucket::Roll> HeadStore::update_roll(std::function<void(bucket::Roll&)> edit) {
     bucket::Roll roll;
     const auto change = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/cluster/znodes.h"
+#include "broker/metadata/zk_records.h"
 #include "broker/tier/format/head.h"
 #include "broker/tier/format/roll_call.h"
 #include "broker/tier/format/store_access.h"
@@ -53,6 +54,8 @@ class HeadStore {
     // It has all that any broker had written before the call.
     Job<bucket::Roll> read_roll();
     Job<bucket::Roll> update_roll(std::function<void(bucket::Roll&)> edit);
+    // The settings for all brokers as they are stored, which may not be in force here yet.
+    Job<controller::ConfigMap> read_defaults();
 
     // Only the controller can do these two. The first does nothing if one partition has a head.
     Job<> remove_empty_topic(kafka::Uuid id);

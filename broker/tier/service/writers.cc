@@ -322,10 +322,8 @@ Job<> Writers::stand_aside(const bucket::RollNews& news) {
                                 "another cluster with the same id writes to it"});
     }
     x_has_looked = true;
-    CO_TRY(co_await Future<>(
-        [&](const auto& done) { cluster.refresh_config(entity, [done] { done(Status()); }); }));
-    if (const auto& config = cluster.config_of(entity);
-        !config.contains(kHoldSetting) || config.at(kHoldSetting) != "true") {
+    const controller::ConfigMap defaults = CO_TRY(co_await x_heads.read_defaults());
+    if (!defaults.contains(kHoldSetting) || defaults.at(kHoldSetting) != "true") {
         co_return co_await change([&](bucket::Roll& roll) {
             if (std::exchange(roll.is_copy, false)) {
                 roll.note(news.unknown_calls, false);

@@ -22,6 +22,7 @@ from harness.zk_servers import SKIPPED, Server
 
 try:
     from kazoo.client import KazooClient
+    from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 except ImportError:
     print("skipped: kazoo is not installed; use scripts/python.sh")
     sys.exit(SKIPPED)
@@ -111,6 +112,35 @@ def check_broken_for_a_topic(rig):
             rig.make_topic("topics", topic)
             rig.checks.check(f"a topic is led although the read of {path} was lost",
                              holds_within(lambda: is_led(broker, topic)) and line.has_broken, broker.log_text())
+
+
+def check_exemption_before_default(rig):
+    """Two topics are exempted from a shorter default, but the read of one is lost and that of the other is forbidden."""
+    def change(entity, settings):
+        rig.client.set(f"/order/config/{entity}", json.dumps({"version": 1, "config": settings}).encode())
+        rig.client.create("/order/config/changes/config_change_", json.dumps({"version": 2, "entity_path": entity}).encode(), sequence=True)
+
+    def records(topic):
+        return kcat(broker, "-C", "-e", "-q", "-t", topic).stdout.split()
+
+    settings = ["log.retention.check.interval.ms=20", "log.initial.task.delay.ms=0", "zookeeper.session.timeout.ms=10000"]
+    with rig.broker("order", settings) as (broker, line):
+        broker.start()
+        for topic in "lost", "forbidden", "plain":
+            kcat(broker, "-P", "-t", topic, data=b"one\n")
+        rig.client.create("/order/config/brokers/<default>", b'{"version":1,"config":{}}', makepath=True)
+        rig.client.set_acls("/order/config/topics/forbidden", [make_acl("world", "anyone", write=True, admin=True)])
+        line.break_at("/order/config/topics/lost")
+        change("topics/lost", {"retention.ms": "-1"})
+        change("topics/forbidden", {"retention.ms": "-1"})
+        change("brokers/<default>", {"log.retention.ms": "1"})
+        rig.checks.check("a shorter default deletes the records of a topic without an exemption",
+                         holds_within(lambda: not records("plain")) and line.has_broken, broker.log_text())
+        rig.checks.equal("and spares those whose exemption could not be read", records("lost") + records("forbidden"), [b"one"] * 2)
+        rig.checks.check("the log names the forbidden znode", "/config/topics/forbidden" in broker.log_text(), broker.log_text())
+        rig.client.set("/order/config/topics/forbidden", b'{"version":1,"config":{}}')
+        rig.client.set_acls("/order/config/topics/forbidden", OPEN_ACL_UNSAFE)
+        rig.checks.check("its settings count as soon as it may be read", holds_within(lambda: not records("forbidden")), broker.log_text())
 
 
 def check_retries_end(rig):
@@ -212,6 +242,7 @@ def main():
     try:
         check_broken_while_loading(rig)
         check_broken_for_a_topic(rig)
+        check_exemption_before_default(rig)
         check_retries_end(rig)
         check_slow_line(rig)
         check_away_while_registering(rig)

@@ -18,6 +18,7 @@ inline constexpr std::string_view kAll = "/config/brokers/<default>";
 struct Node {
     std::string data;
     std::int64_t ctime = 0;
+    std::int64_t mzxid = 0;
 };
 
 struct SteppedLoop : millrace::testing::ManualLoop {
@@ -34,10 +35,14 @@ struct Rig {
     std::string hidden;  // by its ACL
     std::map<std::string, zk::ErrorCode> fail_once;
     std::int64_t folder_czxid = 1;  // of /config/changes
+    std::int64_t zxid = 0;
     std::int32_t notices_made = 0;
     std::unique_ptr<zk::Client> client;
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
-    DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); }};
+    std::string replicated;  // the topic of which the broker has a replica
+    std::function<void()> after_answer;
+    DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); },
+                           [this](const std::string& topic) { return topic == replicated; }};
 
     Rig() {
         client = std::make_unique<zk::Client>(
@@ -59,7 +64,7 @@ struct Rig {
         loop.run_until_idle();
     }
     void put(const std::string& path, const std::string& settings) {
-        tree[path] = {R"({"version":1,"config":{)" + settings + "}}", 0};
+        tree[path] = {R"({"version":1,"config":{)" + settings + "}}", 0, ++zxid};
     }
     void notify(const std::string& name, const std::string& entity, std::int64_t ctime) {
         ++notices_made;
@@ -83,22 +88,33 @@ struct Rig {
         for (const auto& request :
              millrace::testing::split_requests(std::exchange(peer->received, {}))) {
             peer->send(answer(request));
+            if (after_answer) {
+                loop.run_until_idle();
+                after_answer();
+            }
         }
         loop.run_until_idle();
+    }
+    void serve_for(int seconds) {
+        for (int i = 0; i < seconds; ++i) {
+            serve();
+            loop.advance(1s);
+        }
+        serve();
     }
     Bytes answer(const millrace::testing::ZkRequest& request) {
         wire::Reader in(request.body);
         const auto size = static_cast<std::size_t>(in.int32());
         const std::string path = to_text(in.bytes(size));
-        const auto found = tree.find(path);
-        if (found == tree.end()) {
-            return answer_to(request.xid, 9, zk::ErrorCode::no_node);
-        }
         if (const auto failure = fail_once.extract(path)) {
             return answer_to(request.xid, 9, failure.mapped());
         }
         if (path == hidden) {
             return answer_to(request.xid, 9, zk::ErrorCode::no_auth);
+        }
+        const auto found = tree.find(path);
+        if (found == tree.end()) {
+            return answer_to(request.xid, 9, zk::ErrorCode::no_node);
         }
         if (request.op == zk::OpCode::remove) {
             tree.erase(found);
@@ -107,6 +123,7 @@ struct Rig {
         if (request.op == zk::OpCode::get_data) {
             zk::Stat stat;
             stat.ctime = found->second.ctime;
+            stat.mzxid = found->second.mzxid;
             return answer_to(request.xid, 9, zk::ErrorCode::ok,
                              zk::GetDataResponse{to_bytes(found->second.data), stat});
         }

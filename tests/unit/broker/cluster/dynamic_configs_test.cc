@@ -48,9 +48,11 @@ TEST_CASE("a topic whose settings cannot be read at the start deletes no records
     rig.attach();
     rig.serve();
     REQUIRE(rig.loaded == 1);
-    REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"cleanup.policy", "delete"},
-                                                                {"retention.bytes", "-1"},
-                                                                {"retention.ms", "-1"}});
+    REQUIRE(rig.configs.of("topics/t") ==
+            controller::ConfigMap{{"cleanup.policy", "delete"},
+                                  {"retention.bytes", "-1"},
+                                  {"retention.ms", "-1"},
+                                  {"unclean.leader.election.enable", "false"}});
 
     rig.put("/config/topics/t", R"("retention.ms":"5")");
     rig.notify("config_change_0000000001", "topics/t", rig.loop.wall_now().millis);
@@ -238,6 +240,24 @@ TEST_CASE("a new session applies a default only together with the settings of to
     rig.serve();
     REQUIRE(std::ranges::count(rig.changed, "brokers/<default>") == 1);
     REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
+}
+
+TEST_CASE("a broker neither starts nor opens a log while it may not read the settings") {
+    Rig rig;
+    rig.put("/config/topics/t", R"("min.insync.replicas":"2")");
+    rig.hidden = GENERATE("/config/topics/t", "/config/brokers/1");
+    rig.attach();
+    bool is_opened = false;
+    rig.configs.load_all({rig.hidden.substr(8)}, [&] { is_opened = true; });
+    rig.serve_for(2);
+    REQUIRE(rig.loaded == 0);
+    REQUIRE_FALSE(is_opened);
+    rig.hidden.clear();
+    rig.serve_for(2);
+    REQUIRE(rig.loaded == 1);
+    REQUIRE(is_opened);
+    REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"min.insync.replicas", "2"}});
+    REQUIRE(rig.configs.of("brokers/1").empty());
 }
 
 TEST_CASE("a znode that a new session may not read holds up no other change") {
