@@ -60,6 +60,9 @@ class ClusterService : public api::Cluster {
     const controller::ConfigMap& config_of(const std::string& entity) const override {
         return x_configs.of(entity);
     }
+    bool is_config_in_doubt(const std::string& entity) const override {
+        return x_configs.is_in_doubt(entity);
+    }
     void refresh_config(std::string entity, std::function<void()> then) override {
         x_configs.refresh(entity, std::move(then));
     }

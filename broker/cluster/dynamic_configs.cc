@@ -5,6 +5,7 @@
 #include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
+#include "lib/base/limited_log.h"
 #include "lib/base/log.h"
 
 namespace millrace::broker::server {
@@ -14,6 +15,7 @@ namespace paths = controller::paths;
 namespace {
 
 constexpr Duration kRetry = 500ms;
+constexpr Duration kNoticePoll = 30s;
 // The client refuses every request, also the controller's, once too many are outstanding.
 constexpr std::size_t kReloadsAtOnce = 1'000;
 // As Kafka: every broker has seen a notice by then.
@@ -50,10 +52,10 @@ void warn_unreadable(const std::string& entity) {
 
 DynamicConfigs::DynamicConfigs(runtime::Loop& loop,
                                std::function<void(const std::string&)> on_change,
-                               KnownConfigs::HasReplica has_replica)
+                               std::function<void()> on_doubt)
     : x_loop(loop),
       x_on_change(std::move(on_change)),
-      x_known(std::move(has_replica)),
+      x_on_doubt(std::move(on_doubt)),
       x_session(std::make_shared<int>()) {}
 
 void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
@@ -61,62 +63,91 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     detach();
     x_client = &client;
     x_known.begin_session(broker_id);
-    x_is_reload_due = false;
+    x_is_reload_due = x_is_polling = false;
     x_notices.clear();
-    x_refused.clear();
     // A topic whose read was lost with the session is new again.
     std::erase_if(x_topics, [this](const auto& listed) {
         return !x_known.contains(paths::topic_entity(listed.first));
     });
-    const Loading loading = begin_applying([this, on_loaded = std::move(on_loaded)] {
-        load_all({x_refused.begin(), x_refused.end()}, on_loaded);
-    });
+    const Loading loading = begin_loading(
+        [this, on_loaded = std::move(on_loaded)] { load_all(x_known.unreadable(), on_loaded); });
     read_notices(false);
-    reload(loading);
-    read_topics(loading);
+    poll_notices();
+    read_topics(loading, false);
+    pass(loading);
+    read_folders(loading);
 }
 
-void DynamicConfigs::reload(const Loading& loading) {
-    x_known.mark_all_stale();
-    advance();
+void DynamicConfigs::read_folders(const Loading& loading) {
     for (const char* folder : {"users", "clients", "ips", "groups"}) {
         read_folder(folder, loading);
     }
 }
 
-// Each step begins when the one before has all its answers.
 void DynamicConfigs::advance() {
-    if (x_client == nullptr || !x_step.expired() || (x_known.is_settled() && x_waiting.empty())) {
+    if (x_client == nullptr || !x_step.expired()) {
         return;
     }
-    const auto begin_step = [this](std::function<void()> then) {
-        Loading step = begin_loading(std::move(then));
-        x_step = step;
-        return step;
-    };
-    if (x_known.take_need_of_listing()) {
-        mark_listed_topics(begin_step([this] { advance(); }));
-    } else if (const auto part = x_known.take_stale(kReloadsAtOnce); !part.empty()) {
-        load(part, begin_step([this] { advance(); }));
-    } else {
+    if (x_known.needs_pass()) {
+        pass(nullptr);
+    } else if (x_known.needs_check()) {
         x_known.begin_check();
-        load(x_known.defaults(),
-             begin_step([this, count = x_waiting.size()] { end_check(count); }));
+        load_in_parts(x_known.defaults(), begin_step([this] {
+                          std::ranges::for_each(x_known.end_check(), std::ref(x_on_change));
+                          tell_doubt();
+                      }));
     }
 }
 
-// Only the callers that were waiting when the check began know that their reads are covered by it.
-void DynamicConfigs::end_check(std::size_t waiting_before) {
-    if (const auto changed = x_known.end_check()) {
-        const auto end = x_waiting.begin() + static_cast<std::ptrdiff_t>(waiting_before);
-        const std::vector done(x_waiting.begin(), end);
-        x_waiting.erase(x_waiting.begin(), end);
-        std::ranges::for_each(*changed, std::ref(x_on_change));
-        for (const std::function<void()>& then : done) {
-            then();
+DynamicConfigs::Loading DynamicConfigs::begin_step(std::function<void()> then) {
+    Loading step = begin_loading([this, then = std::move(then)] {
+        then();
+        advance();
+    });
+    x_step = step;
+    return step;
+}
+
+void DynamicConfigs::pass(const Loading& loading) {
+    const Loading step = begin_step([this, loading] {
+        if (x_known.needs_pass() && x_known.doubts_all()) {
+            log_limited(
+                LogLevel::warning, "config", x_loop.now(),
+                "the brokers' defaults change faster than this broker reads the settings of all topics; retention and compaction wait until that ends");
         }
+    });
+    load_in_parts(x_known.defaults(), begin_loading([this, step] {
+                      x_known.begin_pass();
+                      list_and_load(step);
+                  }));
+}
+
+// A topic that had no znode may have got one with its exemption, so the known ones are not enough.
+void DynamicConfigs::list_and_load(const Loading& step) {
+    const auto on_names = [this, step, session = std::weak_ptr(x_session)](
+                              const zk::Answer<zk::NodeChildren>& answer) {
+        if (!is_current(session)) {
+            return;
+        }
+        if (is_passing(answer.error)) {
+            later([this, step] { list_and_load(step); });
+            return;
+        }
+        std::vector<std::string> entities = x_known.entities();
+        for (const std::string& name : answer.value.names) {
+            if (std::string entity = paths::topic_entity(name); !x_known.contains(entity)) {
+                entities.push_back(std::move(entity));
+            }
+        }
+        load_in_parts(std::move(entities), step);
+    };
+    x_client->get_children(paths::kTopicConfigs, {}, on_names);
+}
+
+void DynamicConfigs::tell_doubt() {
+    if (std::exchange(x_told_doubt, x_known.doubts_all()) != x_known.doubts_all()) {
+        x_on_doubt();
     }
-    advance();
 }
 
 // The last owner to let go calls back.
@@ -130,25 +161,6 @@ DynamicConfigs::Loading DynamicConfigs::begin_loading(std::function<void()> then
             }};
 }
 
-DynamicConfigs::Loading DynamicConfigs::begin_applying(std::function<void()> then) {
-    return begin_loading([this, then = std::move(then)] {
-        x_waiting.emplace_back([session = std::weak_ptr(x_session), then] {
-            if (!session.expired()) {
-                then();
-            }
-        });
-        advance();
-    });
-}
-
-void DynamicConfigs::when_applied(std::function<void()> then) {
-    if (x_client == nullptr || x_step.expired()) {
-        then();
-    } else {
-        x_waiting.push_back(std::move(then));
-    }
-}
-
 void DynamicConfigs::load_all(const std::vector<std::string>& entities,
                               std::function<void()> then) {
     if (entities.empty()) {
@@ -158,24 +170,22 @@ void DynamicConfigs::load_all(const std::vector<std::string>& entities,
     if (x_client == nullptr) {
         return;
     }
-    // What stands in for a forbidden znode lacks the rest of its settings, such as those of a mirror.
-    load(entities, begin_applying([this, entities, then = std::move(then)] {
-             if (std::ranges::any_of(
-                     entities, [this](const auto& entity) { return x_refused.contains(entity); })) {
-                 later([this, entities, then] { load_all(entities, then); });
-             } else {
-                 then();
-             }
-         }));
+    const Loading loading = begin_loading([this, refused = entities,
+                                           then = std::move(then)]() mutable {
+        std::erase_if(refused, [this](const auto& entity) { return !x_known.is_refused(entity); });
+        if (refused.empty()) {
+            then();
+        } else {
+            later([this, refused, then] { load_all(refused, then); });
+        }
+    });
+    load_in_parts(entities, loading);
 }
 
 void DynamicConfigs::detach() {
     x_client = nullptr;
     x_session = std::make_shared<int>();
     x_step.reset();
-    for (const std::function<void()>& then : std::exchange(x_waiting, {})) {
-        then();
-    }
 }
 
 void DynamicConfigs::refresh(const std::string& entity, std::function<void()> then) {
@@ -188,22 +198,20 @@ void DynamicConfigs::refresh(const std::string& entity, std::function<void()> th
                            const zk::Answer<zk::NodeData>& answer) {
                            if (is_current(session) && !is_passing(answer.error)) {
                                take(entity, answer);
-                               when_applied(then);
-                           } else {
-                               then();
                            }
+                           then();
                        });
 }
 
-// A session's events and answers come in order. A change is read in four steps, each asked for when the one before has come: the watch
-// event, the list of notices, the notice, the settings. So it is known after four round trips, however many entities there are.
+// A session's events and answers come in order. A change arrives in four steps, each asked for when the one before has come: the watch
+// event, the list of notices, the notice, the settings. So it is in force after four round trips, however many entities there are.
 void DynamicConfigs::catch_up(std::function<void()> then) {
     after_round_trips(4, std::move(then));
 }
 
 void DynamicConfigs::after_round_trips(int count, std::function<void()> then) {
     if (count == 0 || x_client == nullptr) {
-        when_applied(std::move(then));
+        then();
         return;
     }
     x_client->get_data(
@@ -225,59 +233,42 @@ void DynamicConfigs::later(std::function<void()> read) {
     });
 }
 
-void DynamicConfigs::read_topics(const Loading& loading) {
+// The first listing of a session leaves the loading to the pass that follows it.
+void DynamicConfigs::read_topics(const Loading& loading, bool loads_new) {
     const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
         if (!is_current(session)) {
             return;
         }
         x_topics_pace.when_due([this, session] {
             if (is_current(session)) {
-                read_topics(nullptr);
+                read_topics(nullptr, true);
             }
         });
     };
     x_client->get_children(paths::kTopicConfigs, on_event,
-                           [this, loading, session = std::weak_ptr(x_session)](
+                           [this, loading, loads_new, session = std::weak_ptr(x_session)](
                                const zk::Answer<zk::NodeChildren>& answer) {
                                if (!is_current(session)) {
                                    return;
                                }
                                if (!answer.ok()) {
-                                   later([this, loading] { read_topics(loading); });
+                                   later([this, loading] { read_topics(loading, true); });
                                    return;
                                }
-                               take_topics(answer.value.names, loading != nullptr);
+                               take_topics(answer.value.names, loading, loads_new);
                            });
 }
 
-// A topic that had no znode may have got one with its exemption.
-void DynamicConfigs::mark_listed_topics(const Loading& step) {
-    const auto on_names = [this, step, session = std::weak_ptr(x_session)](
-                              const zk::Answer<zk::NodeChildren>& answer) {
-        if (!is_current(session)) {
-            return;
-        }
-        if (is_passing(answer.error)) {
-            later([this, step] { mark_listed_topics(step); });
-        }
-        for (const std::string& name : answer.value.names) {
-            x_known.mark_stale(paths::topic_entity(name));
-        }
-    };
-    x_client->get_children(paths::kTopicConfigs, {}, on_names);
-}
-
 // Every new topic brings the list of all: a name that is known costs one look-up and no copy.
-void DynamicConfigs::take_topics(const std::vector<std::string>& names, bool in_parts) {
+void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Loading& loading,
+                                 bool loads_new) {
     ++x_listing;
     x_topics_pace.listed(names.size());
     for (const std::string& name : names) {
         const auto [listed, is_new] = x_topics.try_emplace(name);
         listed->second = x_listing;
-        if (is_new && in_parts) {
-            x_known.mark_stale(paths::topic_entity(name));
-        } else if (is_new) {
-            load(paths::topic_entity(name), nullptr);
+        if (is_new && loads_new) {
+            load(paths::topic_entity(name), loading);
         }
     }
     if (x_topics.size() == names.size()) {
@@ -290,6 +281,7 @@ void DynamicConfigs::take_topics(const std::vector<std::string>& names, bool in_
         }
         return is_gone;
     });
+    advance();
 }
 
 void DynamicConfigs::read_folder(const std::string& folder, const Loading& loading) {
@@ -317,9 +309,18 @@ void DynamicConfigs::read_folder(const std::string& folder, const Loading& loadi
     x_client->get_children(paths::config(folder), {}, on_names);
 }
 
-void DynamicConfigs::load(const std::vector<std::string>& entities, const Loading& loading) {
-    for (const std::string& entity : entities) {
-        load(entity, loading);
+void DynamicConfigs::load_in_parts(std::vector<std::string> entities, const Loading& loading) {
+    const auto begin =
+        entities.end() - static_cast<std::ptrdiff_t>(std::min(entities.size(), kReloadsAtOnce));
+    const std::vector<std::string> part(begin, entities.end());
+    entities.erase(begin, entities.end());
+    const Loading answered = begin_loading([this, loading, rest = std::move(entities)]() mutable {
+        if (!rest.empty()) {
+            load_in_parts(std::move(rest), loading);
+        }
+    });
+    for (const std::string& entity : part) {
+        load(entity, answered);
     }
 }
 
@@ -340,14 +341,8 @@ void DynamicConfigs::load(const std::string& entity, const Loading& loading) {
 
 void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
     const bool is_missing = answer.error == zk::ErrorCode::no_node;
-    if (answer.ok() || is_missing) {
-        x_refused.erase(entity);
-    } else if (!x_known.is_topic_or_defaults(entity)) {
+    if (!answer.ok() && !is_missing && !x_known.is_topic_or_defaults(entity)) {
         warn_unreadable(entity);
-        return;
-    } else if (x_refused.insert(entity).second) {
-        retry_refused(entity);
-    } else {
         return;
     }
     if (entity.starts_with(kTopicPrefix) && is_missing) {
@@ -358,21 +353,46 @@ void DynamicConfigs::take(const std::string& entity, const zk::Answer<zk::NodeDa
     if (x_known.take(entity, answer)) {
         x_on_change(entity);
     }
+    tell_doubt();
+    poll_unreadable();
     advance();
 }
 
-// No notice announces the change of an ACL.
-void DynamicConfigs::retry_refused(const std::string& entity) {
-    later([this, entity] {
-        if (x_refused.contains(entity)) {
-            load(entity, begin_loading([this, entity] { retry_refused(entity); }));
+// No notice announces the change of an ACL, and people correct a znode without one.
+void DynamicConfigs::poll_unreadable() {
+    if (x_is_polling || x_known.unreadable().empty()) {
+        return;
+    }
+    x_is_polling = true;
+    later([this] {
+        load_in_parts(x_known.unreadable(), begin_loading([this] {
+                          x_is_polling = false;
+                          poll_unreadable();
+                      }));
+    });
+}
+
+// ZooKeeper ends a watch without an event if the ACL forbids the folder at that moment.
+void DynamicConfigs::poll_notices() {
+    x_loop.run_after(kNoticePoll, [this, session = std::weak_ptr(x_session)] {
+        if (!is_current(session)) {
+            return;
         }
+        x_client->exists(paths::kConfigChanges, {},
+                         [this, session](const zk::Answer<zk::Stat>& answer) {
+                             if (is_current(session) && answer.ok() &&
+                                 answer.value.cversion != x_notice_folder.cversion) {
+                                 read_notices(true);
+                             }
+                         });
+        poll_notices();
     });
 }
 
 void DynamicConfigs::read_notices(bool apply) {
-    const auto on_event = [this, session = std::weak_ptr(x_session)](const zk::WatchEvent&) {
-        if (is_current(session)) {
+    x_notice_watch = std::make_shared<int>();
+    const auto on_event = [this, watch = std::weak_ptr(x_notice_watch)](const zk::WatchEvent&) {
+        if (is_current(watch)) {
             read_notices(true);
         }
     };
@@ -468,11 +488,10 @@ void DynamicConfigs::reload_soon() {
     log_warning("config", "this broker may have missed a notice in {}; it reads all settings again",
                 paths::kConfigChanges);
     later([this] {
-        // Held changes come into force first, however many notices are lost.
-        begin_applying([this] {
-            x_is_reload_due = false;
-            reload(nullptr);
-        });
+        x_is_reload_due = false;
+        x_known.require_pass();
+        advance();
+        read_folders(nullptr);
     });
 }
 

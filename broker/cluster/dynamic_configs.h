@@ -20,9 +20,10 @@ namespace millrace::broker::server {
 // Entities are named as controller::paths::topic_entity and its like do.
 class DynamicConfigs {
  public:
-    // on_change is told of an entity when the settings that were read for it are in force. loop outlives the object.
+    // on_change is told of every entity whose settings were read, and of a topic whose doubt has ended. on_doubt is told when the
+    // doubt about all topics begins or ends. loop outlives the object.
     DynamicConfigs(runtime::Loop& loop, std::function<void(const std::string& entity)> on_change,
-                   KnownConfigs::HasReplica has_replica);
+                   std::function<void()> on_doubt);
 
     // Reads everything, again after an earlier session, and watches; the client stays valid until detach. on_loaded runs once
     // all is read.
@@ -32,7 +33,7 @@ class DynamicConfigs {
     // Reads one entity again; then runs in a later turn, or at once without a session.
     void refresh(const std::string& entity, std::function<void()> then);
 
-    // Reads these until the coordinators allow it and answer. then runs when they are in force, and is dropped with the session.
+    // Reads these until the coordinators allow it and answer; then is dropped with the session.
     void load_all(const std::vector<std::string>& entities, std::function<void()> then);
 
     // then runs when every change that was announced before this call has been read, or when the coordinators fail to answer.
@@ -40,8 +41,10 @@ class DynamicConfigs {
 
     void observe(KnownConfigs::Observer observer) { x_known.observe(std::move(observer)); }
 
-    // The settings in force; empty when the entity has none.
+    // Empty when the entity has none.
     const controller::ConfigMap& of(const std::string& entity) const { return x_known.of(entity); }
+    // Whether the settings of this topic may keep fewer records than anybody has ordered; see KnownConfigs.
+    bool is_in_doubt(const std::string& entity) const { return x_known.is_in_doubt(entity); }
 
  private:
     // Counts what is still to be read.
@@ -55,29 +58,28 @@ class DynamicConfigs {
         return !session.expired() && x_client != nullptr;
     }
     Loading begin_loading(std::function<void()> then) const;
-    // Like begin_loading, but then also waits for a check of the defaults.
-    Loading begin_applying(std::function<void()> then);
-    // then runs when all that has been read is in force, or when the session ends.
-    void when_applied(std::function<void()> then);
-    // Reads what is stale and checks the defaults, until no change is held and no caller waits.
+    // Begins the pass or the check that is needed, unless one is under way.
     void advance();
-    void end_check(std::size_t waiting_before);
-    // Reads all entities except the topics that are not known yet.
-    void reload(const Loading& loading);
+    Loading begin_step(std::function<void()> then);
+    // Reads the defaults, and then all topics and all other entities that are known.
+    void pass(const Loading& loading);
+    void list_and_load(const Loading& step);
+    void tell_doubt();
+    void read_folders(const Loading& loading);
     void reload_soon();
     // Reads later what the coordinators did not answer.
     void later(std::function<void()> read);
-    void read_topics(const Loading& loading);
-    void mark_listed_topics(const Loading& step);
-    void take_topics(const std::vector<std::string>& names, bool in_parts);
+    void read_topics(const Loading& loading, bool loads_new);
+    void take_topics(const std::vector<std::string>& names, const Loading& loading, bool loads_new);
     // All entities in a folder below /config, and the clients of users.
     void read_folder(const std::string& folder, const Loading& loading);
     void after_round_trips(int count, std::function<void()> then);
     // Until the coordinators have answered or refused.
     void load(const std::string& entity, const Loading& loading);
-    void load(const std::vector<std::string>& entities, const Loading& loading);
+    void load_in_parts(std::vector<std::string> entities, const Loading& loading);
     void take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
-    void retry_refused(const std::string& entity);
+    void poll_unreadable();
+    void poll_notices();
     void read_notices(bool apply);
     void take_notices(const zk::NodeChildren& listing, bool apply);
     void read_notice(const std::string& name, bool apply);
@@ -85,16 +87,18 @@ class DynamicConfigs {
 
     runtime::Loop& x_loop;
     std::function<void(const std::string&)> x_on_change;
+    std::function<void()> x_on_doubt;
     zk::Client* x_client = nullptr;
     KnownConfigs x_known;
     // Topics whose settings are read or asked for, and the last listing that had them.
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
-    Loading::weak_type x_step;                     // of advance, while it is under way
-    std::vector<std::function<void()>> x_waiting;  // for the next check
-    std::set<std::string> x_refused;  // entities that are read again until that is allowed
+    Loading::weak_type x_step;  // the pass or the check that is under way
+    bool x_told_doubt = true;
+    bool x_is_polling = false;
     bool x_is_reload_due = false;
-    zk::Stat x_notice_folder;  // at the last listing
+    zk::Stat x_notice_folder;             // at the last listing
+    std::shared_ptr<int> x_notice_watch;  // only the latest watch counts
     ListingPace x_topics_pace{x_loop};
     std::unordered_map<std::string, Notice> x_notices;  // those still in the coordinators
     std::shared_ptr<int> x_session;                     // watches of an older session find it gone

@@ -3,6 +3,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
+#include <ranges>
 #include <utility>
 
 #include "broker/metadata/zk_paths.h"
@@ -20,15 +22,16 @@ bool is_topic(const std::string& entity) {
     return entity.starts_with(kTopicPrefix);
 }
 
-// Throttles are the one kind of setting that changes with every reassignment, and they delete nothing.
-bool differ_beyond_throttles(controller::ConfigMap a, controller::ConfigMap b) {
-    const auto is_throttle = [](const auto& setting) {
-        return setting.first.ends_with(".throttled.rate") ||
-               setting.first == "replica.alter.log.dirs.io.max.bytes.per.second";
+// The names are those of topics and of brokers, including the older ones and millrace.retention.hold.
+bool keep_the_same_records(controller::ConfigMap a, controller::ConfigMap b) {
+    const auto is_harmless = [](const auto& setting) {
+        return std::ranges::none_of(
+            std::array{"retention", "cleanup.policy", "compaction.lag", "unclean"},
+            [&](const char* word) { return setting.first.contains(word); });
     };
-    std::erase_if(a, is_throttle);
-    std::erase_if(b, is_throttle);
-    return a != b;
+    std::erase_if(a, is_harmless);
+    std::erase_if(b, is_harmless);
+    return a == b;
 }
 
 // The topic may keep its records longer than the broker's defaults would.
@@ -69,6 +72,23 @@ controller::ConfigMap read_topic_config(const std::string& entity,
     return std::move(stored.readable);
 }
 
+// What stands in for the unreadable znode of a topic, of this broker or of all brokers.
+controller::ConfigMap keeping_all_records(const std::string& entity, std::string_view why) {
+    controller::ConfigMap config;
+    if (is_topic(entity)) {
+        stop_deletions(entity, why, config);
+        return config;
+    }
+    log_error("config",
+              "settings of {}: {}; the broker's defaults for retention and compaction delete "
+              "nothing until the znode {} is corrected",
+              entity, why, paths::config(entity));
+    for (const settings::DeletionSetting& setting : settings::kDeletionSettings) {
+        config.emplace(setting.broker_name, setting.keeps_all);
+    }
+    return config;
+}
+
 Result<controller::ConfigMap> config_in(const zk::Answer<zk::NodeData>& answer) {
     if (answer.error == zk::ErrorCode::no_node) {
         return controller::ConfigMap();
@@ -82,15 +102,23 @@ Result<controller::ConfigMap> config_in(const zk::Answer<zk::NodeData>& answer) 
 
 }  // namespace
 
+// The coordinators may have been restored, so a zxid of an earlier session proves nothing.
 void KnownConfigs::begin_session(std::int32_t broker_id) {
-    x_defaults = {{std::string(paths::kAllBrokersEntity), std::nullopt},
-                  {paths::broker_entity(broker_id), std::nullopt}};
-    // The last session may have ended before the topics were listed for a held default.
-    x_needs_listing = !x_held.empty();
+    x_defaults[std::string(paths::kAllBrokersEntity)].mzxid = -1;
+    x_defaults[paths::broker_entity(broker_id)].mzxid = -1;
+    x_checked.reset();
 }
 
 std::vector<std::string> KnownConfigs::defaults() const {
-    return {x_defaults.begin()->first, x_defaults.rbegin()->first};
+    return x_defaults | std::views::keys | std::ranges::to<std::vector>();
+}
+
+std::vector<std::string> KnownConfigs::entities() const {
+    return x_read | std::views::keys | std::ranges::to<std::vector>();
+}
+
+std::vector<std::string> KnownConfigs::unreadable() const {
+    return x_unreadable | std::views::keys | std::ranges::to<std::vector>();
 }
 
 bool KnownConfigs::is_topic_or_defaults(const std::string& entity) const {
@@ -98,136 +126,132 @@ bool KnownConfigs::is_topic_or_defaults(const std::string& entity) const {
 }
 
 const controller::ConfigMap& KnownConfigs::of(const std::string& entity) const {
-    const auto held = x_held.find(entity);
-    return held == x_held.end() ? last_read(entity) : held->second;
-}
-
-const controller::ConfigMap& KnownConfigs::last_read(const std::string& entity) const {
     static const controller::ConfigMap kNone;
     const auto found = x_read.find(entity);
     return found == x_read.end() ? kNone : found->second;
 }
 
 bool KnownConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
-    const auto defaults = x_defaults.find(entity);
-    const bool is_defaults = defaults != x_defaults.end();
-    const std::pair version(answer.error, answer.value.stat.mzxid);
-    if (is_defaults && std::exchange(defaults->second, version) == version) {
+    const zk::Stat& stat = answer.value.stat;
+    const Version version{answer.error, stat.czxid, stat.mzxid, answer.ok() ? stat.version : -1};
+    if (const auto known = x_unreadable.find(entity);
+        known != x_unreadable.end() && known->second == version) {
         return false;
     }
-    const controller::ConfigMap& before = last_read(entity);
-    const auto stored = config_in(answer);
-    controller::ConfigMap config = stored ? *stored : stand_in(entity, stored.error().message);
-    if (stored && is_topic(entity)) {
-        config = read_topic_config(entity, config, before);
+    // Writes that this broker has not seen may have changed a default and changed it back, and a
+    // topic that is in doubt may have been read in between.
+    if (const auto known = x_defaults.find(entity); known != x_defaults.end()) {
+        const Version before = std::exchange(known->second, version);
+        if (before == version) {
+            return false;
+        }
+        const bool has_missed_writes = version.number > before.number + 1 ||
+                                       (before.number >= 0 && version.czxid != before.czxid);
+        if (has_missed_writes && (x_doubts_all || !x_doubted.empty())) {
+            doubt(entity);
+        }
     }
-    const bool differs = config != before;
+    auto config = config_in(answer);
+    if (!config) {
+        take_unreadable(entity, version, config.error().message);
+        return true;
+    }
+    if (is_topic(entity)) {
+        config = read_topic_config(entity, *config, of(entity));
+    }
+    const bool was_unreadable = x_unreadable.erase(entity) > 0;
+    if (was_unreadable) {
+        log_info("config", "the znode {} can be read again", paths::config(entity));
+    }
     // The znode of a new topic has not been written again.
-    if (x_observer && stored && differs &&
-        (!is_topic(entity) || (contains(entity) && answer.value.stat.version > 0))) {
-        x_observer(entity, before, config);
+    const bool is_new_topic = is_topic(entity) && !contains(entity);
+    if (x_observer && *config != of(entity) &&
+        (!is_topic(entity) || (!is_new_topic && stat.version > 0))) {
+        x_observer(entity, of(entity), *config);
     }
-    if (is_defaults) {
-        defaults_written(before, config);
+    if (is_topic_or_defaults(entity) &&
+        (was_unreadable || is_new_topic || !keep_the_same_records(of(entity), *config))) {
+        doubt(entity);
     }
-    // The controller needs the settings of a new topic at once, for the first election. A topic
-    // that has a replica here is not new, even if its znode was missing.
-    if (is_defaults ||
-        (is_topic(entity) &&
-         (contains(entity) ? differs : x_has_replica(entity.substr(kTopicPrefix.size()))))) {
-        x_held.try_emplace(entity, before);
-    }
-    if (is_topic(entity) ? answer.error == zk::ErrorCode::no_node : config.empty()) {
-        x_read.erase(entity);
+    if (is_topic(entity) ? answer.ok() : !config->empty()) {
+        x_read[entity] = std::move(*config);
     } else {
-        x_read[entity] = std::move(config);
+        x_read.erase(entity);
     }
-    return !x_held.contains(entity);
+    return true;
 }
 
-// An unreadable znode may say that more records are to be kept, so none are deleted.
-controller::ConfigMap KnownConfigs::stand_in(const std::string& entity,
-                                             std::string_view why) const {
-    controller::ConfigMap config = last_read(entity);
+void KnownConfigs::take_unreadable(const std::string& entity, const Version& version,
+                                   std::string_view why) {
     if (!is_topic_or_defaults(entity)) {
         log_error("config", "settings of {}: {}; the present ones stay", entity, why);
-        return config;
+        return;
     }
-    config["unclean.leader.election.enable"] = "false";
-    if (is_topic(entity)) {
-        stop_deletions(entity, why, config);
-        return config;
+    x_unreadable[entity] = version;
+    doubt(entity);
+    if (version.error == zk::ErrorCode::ok && !contains(entity)) {
+        x_read[entity] = keeping_all_records(entity, why);
+        return;
     }
     log_error("config",
-              "settings of {}: {}; retention and compaction delete nothing on this broker until "
-              "the znode {} is corrected",
-              entity, why, paths::config(entity));
-    config["millrace.retention.hold"] = "true";
-    for (const settings::DeletionSetting& setting : settings::kDeletionSettings) {
-        config[std::string(setting.broker_name)] = setting.keeps_all;
-    }
-    return config;
+              "settings of {}: {}; the present ones stay, but retention, compaction and unclean "
+              "elections are off for {} until the znode {} is corrected{}",
+              entity, why, is_topic(entity) ? "this topic" : "all topics", paths::config(entity),
+              is_refused(entity)
+                  ? ". Until then, this broker cannot finish a start or become the controller"
+                  : "");
 }
 
-// A held topic may have been read while the defaults were different, even if they are the same again.
-void KnownConfigs::defaults_written(const controller::ConfigMap& before,
-                                    const controller::ConfigMap& after) {
-    x_checked.reset();
-    mark_topics_stale(x_held);
-    if (differ_beyond_throttles(before, after)) {
-        mark_topics_stale(x_read);
-        x_needs_listing = true;
+void KnownConfigs::forget(const std::string& entity) {
+    x_read.erase(entity);
+    const bool was_paused = x_unreadable.erase(entity) > 0 || x_doubted.contains(entity);
+    doubt(entity);
+    if (!was_paused && x_doubted.contains(entity)) {
+        x_gone.insert(entity);
     }
 }
 
-void KnownConfigs::mark_topics_stale(const Configs& among) {
-    for (const auto& [entity, config] : among) {
-        if (is_topic(entity)) {
-            x_stale.insert(entity);
-        }
+bool KnownConfigs::is_refused(const std::string& entity) const {
+    const auto found = x_unreadable.find(entity);
+    return found != x_unreadable.end() && found->second.error != zk::ErrorCode::ok;
+}
+
+bool KnownConfigs::is_in_doubt(const std::string& entity) const {
+    return x_doubts_all || x_doubted.contains(entity) || x_unreadable.contains(entity);
+}
+
+void KnownConfigs::doubt(const std::string& entity) {
+    x_gone.erase(entity);
+    if (!is_topic(entity)) {
+        x_doubts_all = x_needs_pass = true;
+        x_doubted.clear();
+        x_gone.clear();
+        x_checked.reset();
+    } else if (x_checked) {
+        x_checked->erase(entity);
+        x_doubted.insert(entity);
+    } else if (!x_doubts_all) {
+        x_doubted.insert(entity);
     }
 }
 
-void KnownConfigs::mark_all_stale() {
-    for (const auto& [entity, config] : x_read) {
-        x_stale.insert(entity);
-    }
-    for (const auto& [entity, version] : x_defaults) {
-        x_stale.insert(entity);
-    }
+bool KnownConfigs::needs_check() const {
+    const auto is_unreadable = [this](const auto& entity) { return x_unreadable.contains(entity); };
+    return (x_doubts_all || !x_doubted.empty()) &&
+           std::ranges::none_of(x_defaults | std::views::keys, is_unreadable);
 }
 
-std::vector<std::string> KnownConfigs::take_stale(std::size_t count_max) {
-    std::vector<std::string> part;
-    while (part.size() < count_max && !x_stale.empty()) {
-        part.push_back(std::move(x_stale.extract(x_stale.begin()).value()));
-    }
-    return part;
-}
-
-void KnownConfigs::begin_check() {
-    x_checked.emplace();
-    for (const auto& [entity, in_force] : x_held) {
-        x_checked->emplace(entity, last_read(entity));
-    }
-}
-
-// A topic that has changed again during the check stays held, but with the value that was checked.
-std::optional<std::vector<std::string>> KnownConfigs::end_check() {
-    std::optional<Configs> checked = std::exchange(x_checked, std::nullopt);
+std::set<std::string> KnownConfigs::end_check() {
+    std::optional<std::set<std::string>> checked = std::exchange(x_checked, std::nullopt);
     if (!checked) {
-        return std::nullopt;
+        return {};
     }
-    std::vector<std::string> changed;
-    for (auto& [entity, config] : *checked) {
-        if (config == last_read(entity)) {
-            x_held.erase(entity);
-        } else {
-            x_held[entity] = std::move(config);
-        }
-        changed.push_back(entity);
+    x_doubts_all = false;
+    for (const std::string& entity : *checked) {
+        x_doubted.erase(entity);
     }
-    return changed;
+    std::erase_if(*checked, [this](const auto& entity) { return x_gone.erase(entity) > 0; });
+    return std::move(*checked);
 }
 
 }  // namespace millrace::broker::server

@@ -1,8 +1,9 @@
-// The settings that a broker has read from the coordinators, and which of them are in force. Pure.
+// The settings that a broker has read from the coordinators, and the topics for which they are in doubt. Pure.
 //
-// A topic's own values and the brokers' defaults are only combined as they once stood together in the coordinators, because a shorter
-// default without the exemption that came before it would delete records. So a change of either is held until a check: the defaults
-// are read once more, and must not have been written meanwhile. After a change of the defaults, the topics are read again first.
+// A topic's own values and the brokers' defaults are read at different times, so together they may say something that nobody has
+// ordered: a shorter default without the exemption that came before it. Every value is in force at once, but a topic that is in doubt
+// deletes nothing. A change of what a topic keeps puts that topic in doubt, and a change of such a default puts all topics in doubt
+// until a pass has read them again. Doubts end with a check, which reads the defaults once more and finds no such change.
 #pragma once
 
 #include <cstdint>
@@ -24,60 +25,68 @@ inline constexpr std::string_view kTopicPrefix = "topics/";  // of the entities 
 
 class KnownConfigs {
  public:
-    // Whether this broker has a replica of the topic.
-    using HasReplica = std::function<bool(const std::string& topic)>;
-    explicit KnownConfigs(HasReplica has_replica) : x_has_replica(std::move(has_replica)) {}
-
     // It is told when settings differ from those last read, except for a new or deleted topic.
     using Observer =
         std::function<void(const std::string& entity, const controller::ConfigMap& before,
                            const controller::ConfigMap& after)>;
     void observe(Observer observer) { x_observer = std::move(observer); }
 
-    // What was held in an earlier session stays held.
     void begin_session(std::int32_t broker_id);
     // The entities of all brokers and of this broker.
     std::vector<std::string> defaults() const;
     bool is_topic_or_defaults(const std::string& entity) const;
 
-    // The settings in force; empty when the entity has none.
+    // Empty when the entity has none.
     const controller::ConfigMap& of(const std::string& entity) const;
     bool contains(const std::string& entity) const { return x_read.contains(entity); }
+    std::vector<std::string> entities() const;
 
-    // Returns whether the answer is in force at once. An error other than no_node counts as an unreadable znode.
+    // Returns false for an answer that says nothing new. An error other than no_node counts as a refusal.
     bool take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
-    void forget(const std::string& entity) { x_read.erase(entity); }
+    // The topic's znode is no longer listed. That alone is no order to change the settings of a log.
+    void forget(const std::string& entity);
 
-    // Stale entities have to be read before the next check.
-    void mark_stale(std::string entity) { x_stale.insert(std::move(entity)); }
-    void mark_all_stale();
-    std::vector<std::string> take_stale(std::size_t count_max);
-    // True once after the defaults have changed: the topics that have never been read are stale too.
-    bool take_need_of_listing() { return std::exchange(x_needs_listing, false); }
-    bool is_settled() const { return x_held.empty() && x_stale.empty() && !x_needs_listing; }
+    // The topics and defaults whose znodes are refused or damaged. They cause doubts until they can be read.
+    std::vector<std::string> unreadable() const;
+    bool is_refused(const std::string& entity) const;
 
-    // The defaults are read between these two calls. The result names the entities whose changes
-    // have come into force, and is missing if the defaults were written.
-    void begin_check();
-    std::optional<std::vector<std::string>> end_check();
+    bool is_in_doubt(const std::string& entity) const;
+    bool doubts_all() const { return x_doubts_all; }
+
+    // A pass reads the defaults, then calls begin_pass, and then reads all topics.
+    bool needs_pass() const { return x_needs_pass; }
+    void require_pass() { x_needs_pass = true; }
+    void begin_pass() { x_needs_pass = false; }
+
+    // A check may begin when no pass is needed or under way. The defaults are read between begin_check and end_check, which returns
+    // the single topics whose doubts have ended.
+    bool needs_check() const;
+    void begin_check() { x_checked = x_doubted; }
+    std::set<std::string> end_check();
 
  private:
-    using Configs = std::map<std::string, controller::ConfigMap>;
+    struct Version {
+        zk::ErrorCode error = zk::ErrorCode::ok;
+        std::int64_t czxid = -1;
+        std::int64_t mzxid = -1;
+        std::int64_t number = -1;  // of the znode's data; -1 without data
 
-    const controller::ConfigMap& last_read(const std::string& entity) const;
-    controller::ConfigMap stand_in(const std::string& entity, std::string_view why) const;
-    void defaults_written(const controller::ConfigMap& before, const controller::ConfigMap& after);
-    void mark_topics_stale(const Configs& among);
+        bool operator==(const Version&) const = default;
+    };
 
-    HasReplica x_has_replica;
+    void take_unreadable(const std::string& entity, const Version& version, std::string_view why);
+    void doubt(const std::string& entity);
+
     Observer x_observer;
-    Configs x_read;  // has every topic that was read, and other entities only with settings
-    Configs x_held;  // what stays in force for the entities whose changes are held
-    std::optional<Configs> x_checked;  // comes into force if the check passes
-    // The error and the mzxid of the last answer for each entity of the defaults.
-    std::map<std::string, std::optional<std::pair<zk::ErrorCode, std::int64_t>>> x_defaults;
-    std::set<std::string> x_stale;
-    bool x_needs_listing = false;
+    // It has every topic that was read, and other entities only if they have settings.
+    std::map<std::string, controller::ConfigMap> x_read;
+    std::map<std::string, Version> x_defaults;
+    std::map<std::string, Version> x_unreadable;
+    bool x_doubts_all = true;
+    std::set<std::string> x_doubted;
+    std::set<std::string> x_gone;  // those that are in doubt only because they were forgotten
+    std::optional<std::set<std::string>> x_checked;  // while a check can pass
+    bool x_needs_pass = false;
 };
 
 }  // namespace millrace::broker::server

@@ -42,8 +42,9 @@ Node::Node(runtime::Runtime runtime, Config config, std::function<void(int)> on_
           [this](const auto& topics) { api::forget_deleted_topics(*x_services, topics); }),
       x_configs(
           runtime.loop, [this](const std::string& entity) { config_changed(entity); },
-          [this](const std::string& topic) {
-              return x_replicas != nullptr && !x_replicas->of_topic(topic).empty();
+          [this] {
+              apply_topic_settings(std::nullopt);
+              x_directories.settings_changed();  // the cleaner looks at the logs again
           }),
       x_scram_users(x_configs),
       x_offload(runtime.disk) {}
@@ -503,6 +504,8 @@ void Node::update_listeners() {
 
 settings::TopicSettings Node::topic_settings(const std::string& topic) const {
     auto own = settings::with_own(settings().topics, x_configs.of(topic_entity(topic)));
+    own.log.is_deletion_paused = x_configs.is_in_doubt(topic_entity(topic));
+    own.unclean_leader_election &= !own.log.is_deletion_paused;
     own.log.tier_delete_delay_ms = to_millis(settings().tier.delete_delay);
     if (x_links != nullptr) {
         x_links->set_role(topic, own.log);

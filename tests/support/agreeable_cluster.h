@@ -23,6 +23,8 @@ class AgreeableCluster final : public api::Cluster {
     std::size_t refreshes = 0;
     std::vector<std::function<void()>> late;
 
+    bool is_in_doubt = false;
+
     bool is_controller() const override { return true; }
     std::int32_t restored_epoch() const override { return 0; }
     void read_election_facts(std::int32_t, std::int64_t, std::vector<kafka::TopicPartition>,
@@ -61,6 +63,7 @@ class AgreeableCluster final : public api::Cluster {
         x_loop.post([then] { then({}); });
     }
     const controller::ConfigMap& config_of(const std::string&) const override { return x_config; }
+    bool is_config_in_doubt(const std::string&) const override { return is_in_doubt; }
     void refresh_config(std::string, std::function<void()> then) override {
         ++refreshes;
         x_loop.post(std::move(then));

@@ -28,10 +28,13 @@ bool is_electable_suspect(Services& services, const kafka::TopicPartition& id,
             ? has_lost_log(services, id, state)
             : (held->log().is_suspect() && !held->leads()) ||
                   (!topic_id.is_zero() && held->log().topic_id().value_or(topic_id) != topic_id);
-    return is_suspect && !settings::with_own(
-                              services.config.values().topics,
-                              services.cluster.config_of(controller::paths::topic_entity(id.topic)))
-                              .unclean_leader_election;
+    if (!is_suspect) {
+        return false;
+    }
+    const std::string entity = controller::paths::topic_entity(id.topic);
+    return services.cluster.is_config_in_doubt(entity) ||
+           !settings::with_own(services.config.values().topics, services.cluster.config_of(entity))
+                .unclean_leader_election;
 }
 
 // Kafka keeps the mark of an unclean election through restarts and later elections. It counts only

@@ -105,6 +105,8 @@ class Cluster {
                                TopicOutcomes then, const events::Asker& by = {}) = 0;
     // The own settings of an entity (controller::paths::topic_entity, …) as the coordinators gave them; empty when it has none.
     virtual const controller::ConfigMap& config_of(const std::string& entity) const = 0;
+    // Whether the settings of this topic may allow more than anybody has ordered, because some have yet to be read.
+    virtual bool is_config_in_doubt(const std::string& entity) const = 0;
     // Asks the coordinators for an entity's settings, so that config_of shows what was written before this call, by whichever
     // broker. Without an answer the settings known so far stay.
     virtual void refresh_config(std::string entity, std::function<void()> then) = 0;

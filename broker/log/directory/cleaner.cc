@@ -68,7 +68,7 @@ void Cleaner::forget_failures() {
 
 // Returns nothing for a log that cannot be compacted now.
 std::optional<CompactionPlan> Cleaner::plan_of(const LogDirectory& directory, PartitionLog& log) {
-    if (!log.config().cleanup_compact || log.failed() ||
+    if (!log.config().cleanup_compact || log.config().is_deletion_paused || log.failed() ||
         log.parts().claims().has(SegmentClaims::Purpose::move) ||
         log.parts().claims().is_rewriting() || x_running.contains(log.partition()) ||
         x_failed.contains(log.partition()) || !directory.is_assigned(log)) {

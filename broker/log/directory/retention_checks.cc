@@ -58,7 +58,8 @@ void RetentionChecks::resume() {
     warn_of_unassigned();
     const auto is_free = [this](const TopicPartition& partition) {
         const auto log = x_logs.find(partition);
-        return log == x_logs.end() || !is_occupied(*log->second);
+        return log == x_logs.end() ||
+               !(is_occupied(*log->second) || log->second->config().is_deletion_paused);
     };
     x_is_due |= std::erase_if(x_passed_over, is_free) > 0;
     if (x_is_due && !x_is_running && x_options.knows_assignment()) {
@@ -92,11 +93,11 @@ bool RetentionChecks::is_eligible(const PartitionLog& log) {
         x_unassigned.try_emplace(log.partition(), x_loop.now());
         return false;
     }
-    if (is_occupied(log)) {
+    // A log whose deletions are paused still drops what lies below its start.
+    if (is_occupied(log) || log.config().is_deletion_paused) {
         x_passed_over.insert(log.partition());
-        return false;
     }
-    return !log.failed();
+    return !is_occupied(log) && !log.failed();
 }
 
 void RetentionChecks::go_on(const TopicPartition& from, bool has_loaded) {

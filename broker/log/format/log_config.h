@@ -57,8 +57,10 @@ struct LogConfig {
     std::int64_t delete_retention_ms = 24LL * 3600 * 1000;
     std::int64_t min_compaction_lag_ms = 0;
     std::int64_t max_compaction_lag_ms = kNoLimit;
-    bool is_retention_held = false;   // the broker's millrace.retention.hold
-    bool has_bucket = false;          // the broker's remote.log.storage.system.enable
+    bool is_retention_held = false;  // the broker's millrace.retention.hold
+    bool is_deletion_paused =
+        false;                // retention and compaction wait while the settings are in doubt
+    bool has_bucket = false;  // the broker's remote.log.storage.system.enable
     bool has_remote_storage = false;  // remote.storage.enable
     bool is_copy_disabled = false;    // remote.log.copy.disable
     bool deletes_on_disable = false;  // remote.log.delete.on.disable

@@ -4,13 +4,17 @@ namespace millrace::broker::log {
 
 namespace {
 
+bool deletes_by_retention(const LogConfig& config) {
+    return config.cleanup_delete && !config.is_retention_held && !config.is_deletion_paused;
+}
+
 // Why the first segment of what is left may go; empty when it may not.
 std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& config,
                                 const RetentionBounds& bounds, std::uint64_t bytes_left) {
     if (segment.end_offset <= bounds.log_start) {
         return "they lie below the log start offset";
     }
-    if (!config.cleanup_delete || config.is_retention_held) {
+    if (!deletes_by_retention(config)) {
         return {};
     }
     if (config.retention_ms >= 0 && !bounds.has_remote_part &&
@@ -28,7 +32,7 @@ std::string_view reason_to_drop(const SegmentFacts& segment, const LogConfig& co
 
 RetentionLimits RetentionDelay::renew(const LogConfig& config, std::optional<WallTime> time,
                                       Instant now, Duration delay) {
-    const bool deletes = config.cleanup_delete && !config.is_retention_held;
+    const bool deletes = deletes_by_retention(config);
     const auto oldest = x_by_age.renew(deletes && time && config.retention_ms >= 0
                                            ? std::optional(time->millis - config.retention_ms)
                                            : std::nullopt,

@@ -86,7 +86,7 @@ struct Expired {
 
 // The high watermark may still be behind after a start, so the log end takes its place.
 Expired find_expired(const SegmentSet& segments, LogConfig config, std::int64_t now_millis) {
-    config.is_retention_held = false;
+    config.is_retention_held = config.is_deletion_paused = false;
     const std::vector<SegmentFacts> facts = retention_facts(segments, now_millis);
     const RetentionPlan plan =
         plan_retention(facts, config,

@@ -211,7 +211,8 @@ Job<> ReplicaDuties::leave_bucket() {
         co_return with_context("cannot bring the records back", co_await bring_back_segment());
     }
     x_room.reset();
-    if (log->has_remote_part() && due && !log->config().is_retention_held) {
+    if (log->has_remote_part() && due && !log->config().is_retention_held &&
+        !log->config().is_deletion_paused) {
         x_catalog.raise_start(log->local_start_offset(),
                               "tiering was switched off with remote.log.delete.on.disable=true");
     }

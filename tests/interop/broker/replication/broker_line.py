@@ -5,6 +5,7 @@ know from there before it serves.
 Usage: broker_line.py BROKER COORDINATOR. Prints one line per check. Exit 77 (skipped) without kcat or kazoo.
 """
 import contextlib
+import itertools
 import json
 import pathlib
 import shutil
@@ -12,6 +13,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 
 from harness.bad_line import BadLine
 from harness.faults.host_names import HostNames
@@ -76,6 +78,11 @@ class Rig:
         record = {"version": 1, "partitions": {str(number): [0] for number in range(partitions)}}
         self.client.create(f"/{cluster}/brokers/topics/{topic}", json.dumps(record).encode())
 
+    def change_settings(self, cluster, entity, settings):
+        self.client.set(f"/{cluster}/config/{entity}", json.dumps({"version": 1, "config": settings}).encode())
+        notice = {"version": 2, "entity_path": entity}
+        self.client.create(f"/{cluster}/config/changes/config_change_", json.dumps(notice).encode(), sequence=True)
+
 
 def kcat(broker, *arguments, data=b""):
     return subprocess.run(["kcat", "-b", broker.address, *arguments], input=data, capture_output=True, timeout=40)
@@ -116,10 +123,6 @@ def check_broken_for_a_topic(rig):
 
 def check_exemption_before_default(rig):
     """Two topics are exempted from a shorter default, but the read of one is lost and that of the other is forbidden."""
-    def change(entity, settings):
-        rig.client.set(f"/order/config/{entity}", json.dumps({"version": 1, "config": settings}).encode())
-        rig.client.create("/order/config/changes/config_change_", json.dumps({"version": 2, "entity_path": entity}).encode(), sequence=True)
-
     def records(topic):
         return kcat(broker, "-C", "-e", "-q", "-t", topic).stdout.split()
 
@@ -131,9 +134,9 @@ def check_exemption_before_default(rig):
         rig.client.create("/order/config/brokers/<default>", b'{"version":1,"config":{}}', makepath=True)
         rig.client.set_acls("/order/config/topics/forbidden", [make_acl("world", "anyone", write=True, admin=True)])
         line.break_at("/order/config/topics/lost")
-        change("topics/lost", {"retention.ms": "-1"})
-        change("topics/forbidden", {"retention.ms": "-1"})
-        change("brokers/<default>", {"log.retention.ms": "1"})
+        rig.change_settings("order", "topics/lost", {"retention.ms": "-1"})
+        rig.change_settings("order", "topics/forbidden", {"retention.ms": "-1"})
+        rig.change_settings("order", "brokers/<default>", {"log.retention.ms": "1"})
         rig.checks.check("a shorter default deletes the records of a topic without an exemption",
                          holds_within(lambda: not records("plain")) and line.has_broken, broker.log_text())
         rig.checks.equal("and spares those whose exemption could not be read", records("lost") + records("forbidden"), [b"one"] * 2)
@@ -141,6 +144,34 @@ def check_exemption_before_default(rig):
         rig.client.set("/order/config/topics/forbidden", b'{"version":1,"config":{}}')
         rig.client.set_acls("/order/config/topics/forbidden", OPEN_ACL_UNSAFE)
         rig.checks.check("its settings count as soon as it may be read", holds_within(lambda: not records("forbidden")), broker.log_text())
+
+
+def check_changing_default(rig):
+    """A default changes faster than the broker can read the topics again."""
+    def is_taken():
+        return kcat(broker, "-P", "-t", "large", data=b"x" * 5000).returncode == 0
+
+    def keep_changing():
+        for number in itertools.count(1 << 40):
+            if is_done.wait(0.02):
+                return
+            rig.change_settings("busy", "brokers/<default>", {"log.retention.bytes": str(number)})
+
+    is_done = threading.Event()
+    writer = threading.Thread(target=keep_changing)
+    with rig.broker("busy", ["message.max.bytes=1000"], delay=0.02) as (broker, _):
+        broker.start()
+        rig.client.create("/busy/config/brokers/<default>", b'{"version":1,"config":{}}', makepath=True)
+        writer.start()
+        try:
+            rig.make_topic("busy", "large")
+            rig.checks.check("a topic is created while a default changes all the time",
+                             holds_within(lambda: kcat(broker, "-P", "-t", "large", data=b"x").returncode == 0), broker.log_text())
+            rig.change_settings("busy", "topics/large", {"max.message.bytes": "10000"})
+            rig.checks.check("and its settings can be changed", holds_within(is_taken), broker.log_text())
+        finally:
+            is_done.set()
+            writer.join()
 
 
 def check_retries_end(rig):
@@ -243,6 +274,7 @@ def main():
         check_broken_while_loading(rig)
         check_broken_for_a_topic(rig)
         check_exemption_before_default(rig)
+        check_changing_default(rig)
         check_retries_end(rig)
         check_slow_line(rig)
         check_away_while_registering(rig)

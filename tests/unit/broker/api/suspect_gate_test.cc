@@ -86,6 +86,9 @@ TEST_CASE("a suspect replica leads under Kafka's controller if a refusal would s
     const bool has_log = GENERATE(false, true);
     Suspect allowed(has_log, {{"unclean.leader.election.enable", "true", 0}});
     REQUIRE_FALSE(allowed.refuses(kLoneBrokerId, 5));
+    Suspect doubted(has_log, {{"unclean.leader.election.enable", "true", 0}});
+    doubted.broker.cluster.is_in_doubt = true;
+    REQUIRE(doubted.refuses(kLoneBrokerId, 5));
     Suspect only(has_log);
     only.state.replicas = {kLoneBrokerId};
     REQUIRE_FALSE(only.refuses(kLoneBrokerId, 5));

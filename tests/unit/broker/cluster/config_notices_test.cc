@@ -143,6 +143,21 @@ TEST_CASE("reading all settings again leaves room for the requests of the contro
     REQUIRE(rig.changed.size() == 1'500);
 }
 
+TEST_CASE("notices are followed again after their watch has ended without an event") {
+    Rig rig;
+    rig.attach();
+    rig.serve();
+    rig.put("/config/clients/c", R"("producer_byte_rate":"5")");
+    rig.notify("config_change_1", "clients/c", rig.loop.wall_now().millis);
+    rig.serve_for(31);
+    REQUIRE(rig.configs.of("clients/c").size() == 1);
+
+    rig.peer->send(millrace::testing::notification(4, "/config/changes", 9));
+    rig.loop.run_until_idle();
+    REQUIRE(std::ranges::count(millrace::testing::split_requests(rig.peer->received),
+                               zk::OpCode::get_children2, &millrace::testing::ZkRequest::op) == 1);
+}
+
 TEST_CASE("catching up waits for a change whose watch event is still on its way") {
     Rig rig;
     rig.attach();

@@ -19,6 +19,7 @@ struct Node {
     std::string data;
     std::int64_t ctime = 0;
     std::int64_t mzxid = 0;
+    std::int32_t version = -1;
 };
 
 struct SteppedLoop : millrace::testing::ManualLoop {
@@ -32,6 +33,7 @@ struct Rig {
     std::map<std::string, Node, std::less<>> tree{{"/config/topics", {}}, {"/config/changes", {}}};
     std::vector<std::string> changed;
     std::size_t loaded = 0;
+    std::size_t doubts_told = 0;
     std::string hidden;  // by its ACL
     std::map<std::string, zk::ErrorCode> fail_once;
     std::int64_t folder_czxid = 1;  // of /config/changes
@@ -39,10 +41,9 @@ struct Rig {
     std::int32_t notices_made = 0;
     std::unique_ptr<zk::Client> client;
     std::shared_ptr<millrace::testing::ScriptedPeer> peer;
-    std::string replicated;  // the topic of which the broker has a replica
     std::function<void()> after_answer;
     DynamicConfigs configs{loop, [this](const std::string& entity) { changed.push_back(entity); },
-                           [this](const std::string& topic) { return topic == replicated; }};
+                           [this] { ++doubts_told; }};
 
     Rig() {
         client = std::make_unique<zk::Client>(
@@ -64,7 +65,8 @@ struct Rig {
         loop.run_until_idle();
     }
     void put(const std::string& path, const std::string& settings) {
-        tree[path] = {R"({"version":1,"config":{)" + settings + "}}", 0, ++zxid};
+        Node& node = tree[path];
+        node = {R"({"version":1,"config":{)" + settings + "}}", 0, ++zxid, node.version + 1};
     }
     void notify(const std::string& name, const std::string& entity, std::int64_t ctime) {
         ++notices_made;
@@ -103,6 +105,9 @@ struct Rig {
         serve();
     }
     Bytes answer(const millrace::testing::ZkRequest& request) {
+        if (request.op == zk::OpCode::ping) {
+            return answer_to(request.xid, 9);
+        }
         wire::Reader in(request.body);
         const auto size = static_cast<std::size_t>(in.int32());
         const std::string path = to_text(in.bytes(size));
@@ -120,10 +125,11 @@ struct Rig {
             tree.erase(found);
             return answer_to(request.xid, 9);
         }
+        zk::Stat stat;
+        stat.ctime = found->second.ctime;
+        stat.mzxid = found->second.mzxid;
+        stat.version = found->second.version;
         if (request.op == zk::OpCode::get_data) {
-            zk::Stat stat;
-            stat.ctime = found->second.ctime;
-            stat.mzxid = found->second.mzxid;
             return answer_to(request.xid, 9, zk::ErrorCode::ok,
                              zk::GetDataResponse{to_bytes(found->second.data), stat});
         }
@@ -134,10 +140,12 @@ struct Rig {
                 names.insert(names.begin(), name.substr(path.size() + 1));
             }
         }
-        zk::Stat stat;
         stat.czxid = folder_czxid;
         stat.num_children = static_cast<std::int32_t>(names.size());
         stat.cversion = 2 * notices_made - stat.num_children;
+        if (request.op == zk::OpCode::exists) {
+            return answer_to(request.xid, 9, zk::ErrorCode::ok, zk::ExistsResponse{stat});
+        }
         return answer_to(request.xid, 9, zk::ErrorCode::ok, zk::GetChildren2Response{names, stat});
     }
 };

@@ -48,11 +48,9 @@ TEST_CASE("a topic whose settings cannot be read at the start deletes no records
     rig.attach();
     rig.serve();
     REQUIRE(rig.loaded == 1);
-    REQUIRE(rig.configs.of("topics/t") ==
-            controller::ConfigMap{{"cleanup.policy", "delete"},
-                                  {"retention.bytes", "-1"},
-                                  {"retention.ms", "-1"},
-                                  {"unclean.leader.election.enable", "false"}});
+    REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"cleanup.policy", "delete"},
+                                                                {"retention.bytes", "-1"},
+                                                                {"retention.ms", "-1"}});
 
     rig.put("/config/topics/t", R"("retention.ms":"5")");
     rig.notify("config_change_0000000001", "topics/t", rig.loop.wall_now().millis);
@@ -166,7 +164,7 @@ TEST_CASE("the list of topics says which settings are read and which are forgott
     rig.tree.erase("/config/topics/goes");
     rig.put("/config/topics/comes", R"("retention.ms":"3")");
     rig.fire("/config/topics");
-    REQUIRE(rig.changed == std::vector<std::string>{"topics/comes"});
+    REQUIRE(rig.changed == std::vector<std::string>(2, "topics/comes"));  // read, and checked
     REQUIRE(rig.configs.of("topics/goes").empty());
     REQUIRE(rig.configs.of("topics/stays").size() == 1);
 
@@ -219,29 +217,6 @@ TEST_CASE("a new session reads again what may have changed without it") {
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"retention.ms", "2"}});
 }
 
-TEST_CASE("a new session applies a default only together with the settings of topics") {
-    Rig rig;
-    if (GENERATE(true, false)) {
-        rig.put("/config/topics/t", "");
-    }
-    rig.attach();
-    rig.serve();
-    rig.configs.detach();
-    rig.changed.clear();
-    rig.put("/config/topics/t", R"("retention.ms":"-1")");
-    rig.put(std::string(kAll), R"("log.retention.ms":"1")");
-    rig.attach();
-    for (const auto& request :
-         millrace::testing::split_requests(std::exchange(rig.peer->received, {}))) {
-        REQUIRE((rig.changed.empty() || !rig.configs.of("topics/t").empty()));
-        rig.peer->send(rig.answer(request));
-        rig.loop.run_until_idle();
-    }
-    rig.serve();
-    REQUIRE(std::ranges::count(rig.changed, "brokers/<default>") == 1);
-    REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
-}
-
 TEST_CASE("a broker neither starts nor opens a log while it may not read the settings") {
     Rig rig;
     rig.put("/config/topics/t", R"("min.insync.replicas":"2")");
@@ -257,7 +232,6 @@ TEST_CASE("a broker neither starts nor opens a log while it may not read the set
     REQUIRE(rig.loaded == 1);
     REQUIRE(is_opened);
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"min.insync.replicas", "2"}});
-    REQUIRE(rig.configs.of("brokers/1").empty());
 }
 
 TEST_CASE("a znode that a new session may not read holds up no other change") {

@@ -6,7 +6,7 @@ namespace millrace::broker::server::scram_users_test {
 
 TEST_CASE("the salt of an unknown SCRAM user is stable, and does not follow from the cluster id") {
     millrace::testing::ManualLoop loop;
-    const DynamicConfigs configs(loop, [](const std::string&) {}, nullptr);
+    const DynamicConfigs configs(loop, [](const std::string&) {}, [] {});
     const auto salt = [&configs](std::int64_t created, const kafka::Uuid& topic_id) {
         zk::NodeData node;
         node.data = to_bytes(R"({"version":"1","id":"public"})");

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/log/directory/cleaner.h"
+#include "broker/log/partition/log_retention.h"
 #include "tests/unit/broker/log/fixture.h"
 
 namespace retention_hold_test {
@@ -123,6 +124,27 @@ TEST_CASE("A hold stops compaction, also one that has begun") {
     held.hold(false);
     held.pass(2);
     REQUIRE(held.log().size_bytes() == held.batch_bytes);
+}
+
+TEST_CASE(
+    "Deletions wait for settings that are in doubt, and a check that was due is made up for") {
+    LogConfig config = GENERATE(LogConfig{}, compacted());
+    config.is_deletion_paused = true;
+    Held held(config);
+    held.cleaning.pause_ms = 1000;
+    held.hold(false);
+    held.directory->check_retention();
+    held.pass(40);
+    REQUIRE(held.log().size_bytes() == Held::kSegments * held.batch_bytes);
+    REQUIRE(held.log().advance_log_start_offset(30));
+    held.directory->check_retention();
+    held.pass(1);
+    REQUIRE(held.log().ends().first_segment == 30);
+    REQUIRE(renew_retention_limits(held.log()).retention_ms == -1);
+    held.config.is_deletion_paused = false;
+    held.hold(false);
+    held.pass(10);
+    REQUIRE(held.log().size_bytes() <= held.batch_bytes);
 }
 
 TEST_CASE("Settings that change together with the end of a hold count before anything is deleted") {
