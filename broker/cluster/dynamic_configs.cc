@@ -69,8 +69,12 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     std::erase_if(x_topics, [this](const auto& listed) {
         return !x_known.contains(paths::topic_entity(listed.first));
     });
-    const Loading loading = begin_loading(
-        [this, on_loaded = std::move(on_loaded)] { load_all(x_known.unreadable(), on_loaded); });
+    // Settings that were read in an earlier session are enough to go on with.
+    const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
+        std::vector<std::string> unknown = x_known.unreadable();
+        std::erase_if(unknown, [this](const auto& entity) { return x_known.contains(entity); });
+        load_all(unknown, on_loaded);
+    });
     read_notices(false);
     poll_notices();
     read_topics(loading, false);

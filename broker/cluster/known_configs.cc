@@ -197,9 +197,7 @@ void KnownConfigs::take_unreadable(const std::string& entity, const Version& ver
               "settings of {}: {}; the present ones stay, but retention, compaction and unclean "
               "elections are off for {} until the znode {} is corrected{}",
               entity, why, is_topic(entity) ? "this topic" : "all topics", paths::config(entity),
-              is_refused(entity)
-                  ? ". Until then, this broker cannot finish a start or become the controller"
-                  : "");
+              is_refused(entity) ? ". Until then, a start of this broker waits" : "");
 }
 
 void KnownConfigs::forget(const std::string& entity) {

@@ -234,7 +234,7 @@ TEST_CASE("a broker neither starts nor opens a log while it may not read the set
     REQUIRE(rig.configs.of("topics/t") == controller::ConfigMap{{"min.insync.replicas", "2"}});
 }
 
-TEST_CASE("a znode that a new session may not read holds up no other change") {
+TEST_CASE("a znode that a new session may not read holds up neither the session nor a change") {
     Rig rig;
     rig.put("/config/topics/a", "");
     rig.put("/config/topics/t", "");
@@ -245,6 +245,8 @@ TEST_CASE("a znode that a new session may not read holds up no other change") {
     rig.hidden = "/config/topics/a";
     rig.attach();
     rig.serve();
+    REQUIRE(rig.loaded == 2);
+    REQUIRE(rig.configs.is_in_doubt("topics/a"));
     REQUIRE(std::ranges::count(rig.changed, "topics/t") == 1);
 }
 
