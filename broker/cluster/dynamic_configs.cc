@@ -71,9 +71,11 @@ void DynamicConfigs::attach(zk::Client& client, std::int32_t broker_id,
     });
     // Settings that were read in an earlier session are enough to go on with.
     const Loading loading = begin_loading([this, on_loaded = std::move(on_loaded)] {
-        std::vector<std::string> unknown = x_known.unreadable();
-        std::erase_if(unknown, [this](const auto& entity) { return x_known.contains(entity); });
-        load_all(unknown, on_loaded);
+        load_all(x_has_loaded ? std::vector<std::string>() : x_known.unreadable(),
+                 [this, on_loaded] {
+                     x_has_loaded = true;
+                     on_loaded();
+                 });
     });
     read_notices(false);
     poll_notices();
@@ -400,19 +402,24 @@ void DynamicConfigs::read_notices(bool apply) {
             read_notices(true);
         }
     };
-    x_client->get_children(paths::kConfigChanges, on_event,
-                           [this, apply, session = std::weak_ptr(x_session)](
-                               const zk::Answer<zk::NodeChildren>& answer) {
-                               if (!is_current(session)) {
-                                   return;
-                               }
-                               if (!answer.ok()) {
-                                   // Settings that are read meanwhile may change before there is a watch.
-                                   later([this] { read_notices(true); });
-                                   return;
-                               }
-                               take_notices(answer.value, apply);
-                           });
+    x_client->get_children(
+        paths::kConfigChanges, on_event,
+        [this, apply, session = std::weak_ptr(x_session),
+         watch = std::weak_ptr(x_notice_watch)](const zk::Answer<zk::NodeChildren>& answer) {
+            if (!is_current(session)) {
+                return;
+            }
+            if (!answer.ok()) {
+                // Settings that are read meanwhile may change before there is a watch.
+                later([this, watch] {
+                    if (!watch.expired()) {
+                        read_notices(true);
+                    }
+                });
+                return;
+            }
+            take_notices(answer.value, apply);
+        });
 }
 
 // Every change brings the list of all notices of the last 15 minutes. A known notice costs one

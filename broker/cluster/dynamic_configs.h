@@ -94,6 +94,7 @@ class DynamicConfigs {
     std::unordered_map<std::string, std::uint64_t> x_topics;
     std::uint64_t x_listing = 0;
     Loading::weak_type x_step;  // the pass or the check that is under way
+    bool x_has_loaded = false;
     bool x_told_doubt = true;
     bool x_is_polling = false;
     bool x_is_reload_due = false;

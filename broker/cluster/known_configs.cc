@@ -145,6 +145,7 @@ bool KnownConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData
         if (before == version) {
             return false;
         }
+        x_gone.clear();  // new defaults reach all logs, and pause those that are in doubt
         const bool has_missed_writes = version.number > before.number + 1 ||
                                        (before.number >= 0 && version.czxid != before.czxid);
         if (has_missed_writes && (x_doubts_all || !x_doubted.empty())) {
@@ -193,16 +194,18 @@ void KnownConfigs::take_unreadable(const std::string& entity, const Version& ver
         x_read[entity] = keeping_all_records(entity, why);
         return;
     }
-    log_error("config",
-              "settings of {}: {}; the present ones stay, but retention, compaction and unclean "
-              "elections are off for {} until the znode {} is corrected{}",
-              entity, why, is_topic(entity) ? "this topic" : "all topics", paths::config(entity),
-              is_refused(entity) ? ". Until then, a start of this broker waits" : "");
+    log_error(
+        "config",
+        "settings of {}: {}; the present ones stay, but retention, compaction and automatic unclean "
+        "elections are off for {} until the znode {} is corrected{}",
+        entity, why, is_topic(entity) ? "this topic" : "all topics", paths::config(entity),
+        is_refused(entity) ? ". Until then, a start of this broker waits" : "");
 }
 
 void KnownConfigs::forget(const std::string& entity) {
     x_read.erase(entity);
-    const bool was_paused = x_unreadable.erase(entity) > 0 || x_doubted.contains(entity);
+    const bool was_paused = is_in_doubt(entity);
+    x_unreadable.erase(entity);
     doubt(entity);
     if (!was_paused && x_doubted.contains(entity)) {
         x_gone.insert(entity);

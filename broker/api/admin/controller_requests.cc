@@ -456,7 +456,8 @@ void handle_leader_and_isr(Services& services, LeaderAndIsrRequest request,
         topic.partition_states.push_back(std::move(state));
     }
     // A new log takes no record before the settings of its topic are known: clients would take their refusal for final.
-    const std::vector<std::string> fresh = new_topics(services, request);
+    std::vector<std::string> fresh = new_topics(services, request);
+    add_doubted_settings(services, request, fresh);
     const auto is_gone = std::make_shared<bool>(false);
     call.when_gone([is_gone] { *is_gone = true; });
     const auto kept = std::make_shared<const LeaderAndIsrRequest>(std::move(request));

@@ -16,25 +16,23 @@ using kafka::LeaderAndIsrPartition;
 constexpr events::Kind kRefused{"leadership_refused", "replica", LogLevel::warning};
 
 // A log with another id than topic_id counts as missing, because it is about to be set aside.
-bool is_electable_suspect(Services& services, const kafka::TopicPartition& id,
-                          const LeaderAndIsrPartition& state, const kafka::Uuid& topic_id = {}) {
+bool is_suspect_in_isr(Services& services, const kafka::TopicPartition& id,
+                       const LeaderAndIsrPartition& state, const kafka::Uuid& topic_id = {}) {
     if (state.replicas.size() < 2 || (state.leader >= 0 && state.leader != services.broker_id) ||
         std::ranges::count(state.isr, services.broker_id) == 0) {
         return false;
     }
     const replica::Partition* held = services.replicas.find(id);
-    const bool is_suspect =
-        held == nullptr
-            ? has_lost_log(services, id, state)
-            : (held->log().is_suspect() && !held->leads()) ||
-                  (!topic_id.is_zero() && held->log().topic_id().value_or(topic_id) != topic_id);
-    if (!is_suspect) {
-        return false;
-    }
-    const std::string entity = controller::paths::topic_entity(id.topic);
-    return services.cluster.is_config_in_doubt(entity) ||
-           !settings::with_own(services.config.values().topics, services.cluster.config_of(entity))
-                .unclean_leader_election;
+    return held == nullptr
+               ? has_lost_log(services, id, state)
+               : (held->log().is_suspect() && !held->leads()) ||
+                     (!topic_id.is_zero() && held->log().topic_id().value_or(topic_id) != topic_id);
+}
+
+bool allows_unclean(Services& services, const std::string& topic) {
+    return settings::with_own(services.config.values().topics,
+                              services.cluster.config_of(controller::paths::topic_entity(topic)))
+        .unclean_leader_election;
 }
 
 // Kafka keeps the mark of an unclean election through restarts and later elections. It counts only
@@ -60,7 +58,8 @@ std::vector<kafka::TopicPartition> electable_suspects(Services& services,
     for (const auto& topic : request.topic_states) {
         for (const LeaderAndIsrPartition& state : topic.partition_states) {
             kafka::TopicPartition id{topic.topic_name, kafka::PartitionId(state.partition_index)};
-            if (is_electable_suspect(services, id, state, topic.topic_id)) {
+            if (is_suspect_in_isr(services, id, state, topic.topic_id) &&
+                !allows_unclean(services, id.topic)) {
                 found.push_back(std::move(id));
             }
         }
@@ -68,9 +67,26 @@ std::vector<kafka::TopicPartition> electable_suspects(Services& services,
     return found;
 }
 
+void add_doubted_settings(Services& services, const kafka::LeaderAndIsrRequest& request,
+                          std::vector<std::string>& entities) {
+    for (const auto& topic : request.topic_states) {
+        const auto is_suspect = [&](const LeaderAndIsrPartition& state) {
+            return is_suspect_in_isr(services,
+                                     {topic.topic_name, kafka::PartitionId(state.partition_index)},
+                                     state, topic.topic_id);
+        };
+        std::string entity = controller::paths::topic_entity(topic.topic_name);
+        if (services.cluster.is_config_in_doubt(entity) &&
+            allows_unclean(services, topic.topic_name) &&
+            std::ranges::any_of(topic.partition_states, is_suspect)) {
+            entities.push_back(std::move(entity));
+        }
+    }
+}
+
 bool refuses_as_suspect(Services& services, const kafka::TopicPartition& id,
                         const LeaderAndIsrPartition& state, const ElectionFacts& facts) {
-    if (!is_electable_suspect(services, id, state)) {
+    if (!is_suspect_in_isr(services, id, state) || allows_unclean(services, id.topic)) {
         services.suspects.forget(id);
         return false;
     }

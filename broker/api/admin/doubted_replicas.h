@@ -8,6 +8,9 @@ namespace millrace::broker::api {
 // The partitions of the request for which refuses_as_suspect needs the facts.
 std::vector<kafka::TopicPartition> electable_suspects(Services& services,
                                                       const kafka::LeaderAndIsrRequest& request);
+// Adds the topics whose settings have to be read first: they let a suspect lead, but are in doubt.
+void add_doubted_settings(Services& services, const kafka::LeaderAndIsrRequest& request,
+                          std::vector<std::string>& entities);
 // If it returns true, the controller has to take the replica offline (call/suspect_gate.h).
 bool refuses_as_suspect(Services& services, const kafka::TopicPartition& id,
                         const kafka::LeaderAndIsrPartition& state, const ElectionFacts& facts);

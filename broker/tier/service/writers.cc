@@ -322,8 +322,9 @@ Job<> Writers::stand_aside(const bucket::RollNews& news) {
                                 "another cluster with the same id writes to it"});
     }
     x_has_looked = true;
-    const controller::ConfigMap defaults = CO_TRY(co_await x_heads.read_defaults());
-    if (!defaults.contains(kHoldSetting) || defaults.at(kHoldSetting) != "true") {
+    // Defaults that cannot be read do not end the hold, and the marks have to go on.
+    const Result<controller::ConfigMap> defaults = co_await x_heads.read_defaults();
+    if (defaults && (!defaults->contains(kHoldSetting) || defaults->at(kHoldSetting) != "true")) {
         co_return co_await change([&](bucket::Roll& roll) {
             if (std::exchange(roll.is_copy, false)) {
                 roll.note(news.unknown_calls, false);

@@ -151,6 +151,23 @@ def clone(rig):
     wait(lambda: not objects(), "the original deletes again when the clone is gone")
 
 
+def clone_with_damaged_defaults(rig):
+    """The original deletes objects again when the marks of the clone stop."""
+    def marks():
+        return {key for key in store.objects() if key.endswith(".copy")}
+
+    site, store, _ = filled(rig)
+    twin = rig.new_site(store.properties())
+    copy_disks(site, site.folder, twin.folder)
+    site.start()
+    twin.start().await_log("this cluster is a copy")
+    twin.cluster.shell("set", "/config/brokers/<default>", "damaged")
+    for _ in range(2):  # the first mark may have been under way
+        before = marks()
+        wait(lambda before=before: marks() - before, "the clone writes another mark")
+    rig.passed("a clone that cannot read its hold stays a copy")
+
+
 def clone_starts_first(rig):
     site, twin, place, objects = cloned(rig)
     end_hold(twin.start())
@@ -404,7 +421,7 @@ def lost_page(rig):
 PARTS = [restored_disks, restored_epochs, restored_without_store, restored_and_expired, clone, clone_starts_first, lost_files,
          removed_segments, new_disk_without_settings, only_behind, spoiled_objects, large_object, found_by_listing, only_on_follower,
          partly_deleted, bare_mount_point, new_bucket, mistyped_url, bucket_goes_back, lost_marker, restored_from_before_tiering,
-         clone_of_stopped_original, lost_files_and_restart, lost_page, clone_in_the_same_place]
+         clone_of_stopped_original, lost_files_and_restart, lost_page, clone_in_the_same_place, clone_with_damaged_defaults]
 
 if __name__ == "__main__":
     sys.exit(run_parts("tier_copies", PARTS, sys.argv[1], sys.argv[2:]))

@@ -86,9 +86,6 @@ TEST_CASE("a suspect replica leads under Kafka's controller if a refusal would s
     const bool has_log = GENERATE(false, true);
     Suspect allowed(has_log, {{"unclean.leader.election.enable", "true", 0}});
     REQUIRE_FALSE(allowed.refuses(kLoneBrokerId, 5));
-    Suspect doubted(has_log, {{"unclean.leader.election.enable", "true", 0}});
-    doubted.broker.cluster.is_in_doubt = true;
-    REQUIRE(doubted.refuses(kLoneBrokerId, 5));
     Suspect only(has_log);
     only.state.replicas = {kLoneBrokerId};
     REQUIRE_FALSE(only.refuses(kLoneBrokerId, 5));
@@ -166,6 +163,21 @@ TEST_CASE("a former suspect takes records as leader only when a crash would not 
     const log::PartitionLog& log = *broker.directory->find({"t", kafka::PartitionId(0)});
     REQUIRE(log.log_end_offset() == 1);
     REQUIRE_FALSE(log.is_suspect());
+}
+
+TEST_CASE("settings that are in doubt are read again before they let a suspect lead") {
+    Suspect suspect(true, {{"unclean.leader.election.enable", "true", 0}});
+    auto& cluster = suspect.broker.cluster;
+    cluster.is_slow = true;
+    REQUIRE_FALSE(suspect.refuses(-1, 4));
+    cluster.is_in_doubt = true;
+    suspect.state.leader = kLoneBrokerId;
+    suspect.state.leader_epoch = suspect.state.partition_epoch = 5;
+    const auto call = suspect.broker.begin(suspect.request, 7);
+    REQUIRE_FALSE(suspect.broker.replicas->find("t", 0)->leads());
+    cluster.late.at(0)();
+    suspect.broker.disk.run_until_idle();
+    REQUIRE(suspect.broker.replicas->find("t", 0)->leads());
 }
 
 TEST_CASE("an unclean election from before the start of the broker does not excuse a suspect") {

@@ -115,19 +115,23 @@ TEST_CASE("a shorter default spares a topic whose notice or znode cannot be read
     REQUIRE_FALSE(rig.is_paused);
 }
 
-TEST_CASE("a log hears of the removal of its topic's znode only if the znode was damaged") {
+TEST_CASE("the removal of a topic's znode leaves no log paused, and alone changes no settings") {
     GuardedRig rig;
     const bool is_damaged = GENERATE(true, false);
     rig.put(kTopic, is_damaged ? "damaged" : kExempt);
     rig.start();
     rig.tree.erase(kTopic);
+    const bool has_new_defaults = GENERATE(false, true);
+    if (has_new_defaults) {
+        rig.put(std::string(kAll), R"("max.connections":"5")");
+    }
     rig.fail_once[std::string(kAll)] = zk::ErrorCode::throttled_op;
     rig.fire("/config/topics");
     REQUIRE(rig.configs.is_in_doubt("topics/t"));
     rig.serve_for(1);
     REQUIRE_FALSE(rig.configs.is_in_doubt("topics/t"));
     REQUIRE_FALSE(rig.is_paused);
-    REQUIRE(rig.is_exempt == !is_damaged);
+    REQUIRE(rig.is_exempt == !(is_damaged || has_new_defaults));
 }
 
 TEST_CASE("nothing is deleted while the defaults cannot be read") {

@@ -242,7 +242,7 @@ TEST_CASE("a znode that a new session may not read holds up neither the session 
     rig.serve();
     rig.configs.detach();
     rig.changed.clear();
-    rig.hidden = "/config/topics/a";
+    rig.hidden = GENERATE(as<std::string>(), "/config/topics/a", kAll);
     rig.attach();
     rig.serve();
     REQUIRE(rig.loaded == 2);
