@@ -131,9 +131,7 @@ const controller::ConfigMap& KnownConfigs::of(const std::string& entity) const {
     return found == x_read.end() ? kNone : found->second;
 }
 
-bool KnownConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
-    const zk::Stat& stat = answer.value.stat;
-    const Version version{answer.error, stat.czxid, stat.mzxid, answer.ok() ? stat.version : -1};
+bool KnownConfigs::take_version(const std::string& entity, const Version& version) {
     if (const auto known = x_unreadable.find(entity);
         known != x_unreadable.end() && known->second == version) {
         return false;
@@ -151,6 +149,15 @@ bool KnownConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData
         if (has_missed_writes && (x_doubts_all || !x_doubted.empty())) {
             doubt(entity);
         }
+    }
+    return true;
+}
+
+bool KnownConfigs::take(const std::string& entity, const zk::Answer<zk::NodeData>& answer) {
+    const zk::Stat& stat = answer.value.stat;
+    const Version version{answer.error, stat.czxid, stat.mzxid, answer.ok() ? stat.version : -1};
+    if (!take_version(entity, version)) {
+        return false;
     }
     auto config = config_in(answer);
     if (!config) {

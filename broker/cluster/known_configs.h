@@ -74,6 +74,8 @@ class KnownConfigs {
         bool operator==(const Version&) const = default;
     };
 
+    // Returns false if this version of the znode has been taken before.
+    bool take_version(const std::string& entity, const Version& version);
     void take_unreadable(const std::string& entity, const Version& version, std::string_view why);
     void doubt(const std::string& entity);
 

@@ -49,6 +49,38 @@ struct GuardedRig : Rig {
     }
 };
 
+// Goes back and forth between "short, exempt" and "long, not exempt" by way of "long, exempt".
+struct Writer {
+    GuardedRig& rig;
+    std::mt19937& random;
+    bool is_short = false;
+    bool is_exempt = true;
+    int left = 60;
+
+    void write() {
+        if (is_short || (is_exempt && random() % 2 == 0)) {
+            is_short = !is_short;
+            rig.change(rig.defaults, is_short ? kShort : "");
+        } else {
+            is_exempt = !is_exempt;
+            rig.change("topics/t", is_exempt ? kExempt : "");
+        }
+        if (!is_exempt && random() % 4 == 0) {
+            rig.tree.erase(kTopic);
+        }
+    }
+    // Writes a few times, and may make the next read of a znode fail.
+    void go_on() {
+        for (; left > 0 && random() % 2 == 0; --left) {
+            write();
+        }
+        if (left > 0 && random() % 8 == 0) {
+            rig.fail_once[random() % 2 == 0 ? kTopic : "/config/" + rig.defaults] =
+                zk::ErrorCode::throttled_op;
+        }
+    }
+};
+
 }  // namespace
 
 TEST_CASE("a shorter default deletes nothing before the exemption that came before it is read") {
@@ -211,34 +243,16 @@ TEST_CASE("a check does not cover a change of the topic that is read while it is
     REQUIRE_FALSE(known.is_in_doubt("topics/t"));
 }
 
-// The writer goes back and forth between "short, exempt" and "long, not exempt" by way of "long, exempt".
 TEST_CASE("no order of writes, lost reads and sessions deletes by settings that nobody ordered") {
     std::mt19937 random(GENERATE(range(0U, 100U)));
     GuardedRig rig;
     rig.defaults = random() % 2 == 0 ? "brokers/<default>" : "brokers/1";
     rig.put(kTopic, kExempt);
     rig.start();
-    bool is_short = false;
-    bool is_exempt = true;
-    int left = 60;
+    Writer writer{rig, random};
     rig.after_answer = [&] {
         rig.follow();
-        for (; left > 0 && random() % 2 == 0; --left) {
-            if (is_short || (is_exempt && random() % 2 == 0)) {
-                is_short = !is_short;
-                rig.change(rig.defaults, is_short ? kShort : "");
-            } else {
-                is_exempt = !is_exempt;
-                rig.change("topics/t", is_exempt ? kExempt : "");
-            }
-            if (!is_exempt && random() % 4 == 0) {
-                rig.tree.erase(kTopic);
-            }
-        }
-        if (left > 0 && random() % 8 == 0) {
-            rig.fail_once[random() % 2 == 0 ? kTopic : "/config/" + rig.defaults] =
-                zk::ErrorCode::throttled_op;
-        }
+        writer.go_on();
     };
     for (int i = 0; i < 80; ++i) {
         if (random() % 16 == 0) {
@@ -250,8 +264,8 @@ TEST_CASE("no order of writes, lost reads and sessions deletes by settings that 
     }
     rig.fire();
     rig.serve_for(3);
-    REQUIRE(rig.is_short == is_short);
-    REQUIRE(rig.is_exempt == is_exempt);
+    REQUIRE(rig.is_short == writer.is_short);
+    REQUIRE(rig.is_exempt == writer.is_exempt);
     REQUIRE_FALSE(rig.is_paused);
 }
 
