@@ -7,6 +7,7 @@
 #include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
 #include "broker/metadata/zk_paths.h"
+#include "broker/settings/keep_records.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/collections.h"
 #include "lib/base/json.h"
@@ -60,6 +61,15 @@ Result<controller::ConfigMap> changed_config(BytesView stored, const api::Config
     return config;
 }
 
+// A change of another setting, such as a throttle, is no order to delete by the defaults.
+Bytes data_of_missing_znode(const std::string& entity) {
+    controller::ConfigMap config;
+    if (entity.starts_with(controller::paths::topic_entity(""))) {
+        config.insert_range(settings::kTopicKeepsAll);
+    }
+    return controller::encode_config(config);
+}
+
 }  // namespace
 
 void ConfigWriter::alter(std::string entity, api::ConfigChanges changes, bool replace,
@@ -83,9 +93,10 @@ jobs::Job<> ConfigWriter::change(std::string entity, api::ConfigChanges changes,
     controller::ConfigMap before;
     controller::ConfigMap after;
     const auto edit = [&](const Znodes::Node& node) -> Result<Znodes::Ops> {
-        controller::ConfigMap config = TRY(
-            with_context(fmt::format("the present settings of {} cannot be read", entity),
-                         changed_config(data_of(node), changes, replace, !by.controller_epoch)));
+        const Bytes stored = node ? node->data : data_of_missing_znode(entity);
+        controller::ConfigMap config =
+            TRY(with_context(fmt::format("the present settings of {} cannot be read", entity),
+                             changed_config(stored, changes, replace, !by.controller_epoch)));
         // A repetition after a lost answer may find its own values.
         if (auto found = controller::decode_config(data_of(node)).value_or(controller::ConfigMap());
             found != config) {

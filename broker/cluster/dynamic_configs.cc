@@ -128,7 +128,7 @@ void DynamicConfigs::pass(const Loading& loading) {
                   }));
 }
 
-// A topic that had no znode may have got one with its exemption, so the known ones are not enough.
+// If the listing is refused, the topics that are not known stay in doubt.
 void DynamicConfigs::list_and_load(const Loading& step) {
     const auto on_names = [this, step, session = std::weak_ptr(x_session)](
                               const zk::Answer<zk::NodeChildren>& answer) {
@@ -148,6 +148,23 @@ void DynamicConfigs::list_and_load(const Loading& step) {
         load_in_parts(std::move(entities), step);
     };
     x_client->get_children(paths::kTopicConfigs, {}, on_names);
+}
+
+void DynamicConfigs::warn_if_missing(const std::string& topic) const {
+    const std::string entity = paths::topic_entity(topic);
+    if (!x_known.doubts_all() && !x_known.contains(entity) && !x_known.is_refused(entity)) {
+        log_limited(LogLevel::warning, "config", x_loop.now(),
+                    "the znode {} is missing; retention, compaction and automatic unclean "
+                    "elections are off for this topic until you set its cleanup.policy, "
+                    "retention.ms and retention.bytes again",
+                    paths::config(entity));
+    }
+}
+
+void DynamicConfigs::set_notices_hidden(bool are_hidden) {
+    x_known.set_notices_hidden(are_hidden);
+    tell_doubt();
+    advance();
 }
 
 void DynamicConfigs::tell_doubt() {
@@ -287,7 +304,6 @@ void DynamicConfigs::take_topics(const std::vector<std::string>& names, const Lo
         }
         return is_gone;
     });
-    advance();
 }
 
 void DynamicConfigs::read_folder(const std::string& folder, const Loading& loading) {
@@ -384,13 +400,13 @@ void DynamicConfigs::poll_notices() {
         if (!is_current(session)) {
             return;
         }
-        x_client->exists(paths::kConfigChanges, {},
-                         [this, session](const zk::Answer<zk::Stat>& answer) {
-                             if (is_current(session) && answer.ok() &&
-                                 answer.value.cversion != x_notice_folder.cversion) {
-                                 read_notices(true);
-                             }
-                         });
+        x_client->exists(
+            paths::kConfigChanges, {}, [this, session](const zk::Answer<zk::Stat>& answer) {
+                if (is_current(session) &&
+                    (!answer.ok() || answer.value.cversion != x_notice_folder.cversion)) {
+                    read_notices(true);
+                }
+            });
         poll_notices();
     });
 }
@@ -408,6 +424,9 @@ void DynamicConfigs::read_notices(bool apply) {
          watch = std::weak_ptr(x_notice_watch)](const zk::Answer<zk::NodeChildren>& answer) {
             if (!is_current(session)) {
                 return;
+            }
+            if (!is_passing(answer.error)) {
+                set_notices_hidden(!answer.ok() && answer.error != zk::ErrorCode::no_node);
             }
             if (!answer.ok()) {
                 // Settings that are read meanwhile may change before there is a watch.

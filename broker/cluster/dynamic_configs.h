@@ -45,6 +45,8 @@ class DynamicConfigs {
     const controller::ConfigMap& of(const std::string& entity) const { return x_known.of(entity); }
     // Whether the settings of this topic may keep fewer records than anybody has ordered; see KnownConfigs.
     bool is_in_doubt(const std::string& entity) const { return x_known.is_in_doubt(entity); }
+    // For a topic that has a log on this broker. It says nothing until all topics have been read.
+    void warn_if_missing(const std::string& topic) const;
 
  private:
     // Counts what is still to be read.
@@ -81,6 +83,7 @@ class DynamicConfigs {
     void poll_unreadable();
     void poll_notices();
     void read_notices(bool apply);
+    void set_notices_hidden(bool are_hidden);
     void take_notices(const zk::NodeChildren& listing, bool apply);
     void read_notice(const std::string& name, bool apply);
     void drop_when_old(const std::string& name, std::int64_t age_ms);

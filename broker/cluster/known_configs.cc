@@ -41,9 +41,9 @@ void stop_deletions(const std::string& entity, std::string_view why,
               "settings of {}: {}; retention and compaction are off for this topic until the "
               "znode {} is corrected",
               entity, why, paths::config(entity));
-    config["cleanup.policy"] = "delete";
-    config["retention.bytes"] = "-1";
-    config["retention.ms"] = "-1";
+    for (const auto& [name, value] : settings::kTopicKeepsAll) {
+        config[name] = value;
+    }
 }
 
 // A value that cannot be read leaves the present one in force, which may be min.insync.replicas.
@@ -143,7 +143,6 @@ bool KnownConfigs::take_version(const std::string& entity, const Version& versio
         if (before == version) {
             return false;
         }
-        x_gone.clear();  // new defaults reach all logs, and pause those that are in doubt
         const bool has_missed_writes = version.number > before.number + 1 ||
                                        (before.number >= 0 && version.czxid != before.czxid);
         if (has_missed_writes && (x_doubts_all || !x_doubted.empty())) {
@@ -211,11 +210,22 @@ void KnownConfigs::take_unreadable(const std::string& entity, const Version& ver
 
 void KnownConfigs::forget(const std::string& entity) {
     x_read.erase(entity);
-    const bool was_paused = is_in_doubt(entity);
     x_unreadable.erase(entity);
-    doubt(entity);
-    if (!was_paused && x_doubted.contains(entity)) {
-        x_gone.insert(entity);
+}
+
+void KnownConfigs::set_notices_hidden(bool are_hidden) {
+    if (std::exchange(x_are_notices_hidden, are_hidden) == are_hidden) {
+        return;
+    }
+    doubt_all();
+    if (are_hidden) {
+        log_error("config",
+                  "this broker may not list {}, so it misses changes of settings; retention, "
+                  "compaction and automatic unclean elections are off for all topics until the ACL "
+                  "of that znode is corrected",
+                  paths::kConfigChanges);
+    } else {
+        log_info("config", "the znode {} can be read again", paths::kConfigChanges);
     }
 }
 
@@ -225,16 +235,19 @@ bool KnownConfigs::is_refused(const std::string& entity) const {
 }
 
 bool KnownConfigs::is_in_doubt(const std::string& entity) const {
-    return x_doubts_all || x_doubted.contains(entity) || x_unreadable.contains(entity);
+    return x_doubts_all || x_doubted.contains(entity) || x_unreadable.contains(entity) ||
+           !contains(entity);
+}
+
+void KnownConfigs::doubt_all() {
+    x_doubts_all = x_needs_pass = true;
+    x_doubted.clear();
+    x_checked.reset();
 }
 
 void KnownConfigs::doubt(const std::string& entity) {
-    x_gone.erase(entity);
     if (!is_topic(entity)) {
-        x_doubts_all = x_needs_pass = true;
-        x_doubted.clear();
-        x_gone.clear();
-        x_checked.reset();
+        doubt_all();
     } else if (x_checked) {
         x_checked->erase(entity);
         x_doubted.insert(entity);
@@ -245,7 +258,7 @@ void KnownConfigs::doubt(const std::string& entity) {
 
 bool KnownConfigs::needs_check() const {
     const auto is_unreadable = [this](const auto& entity) { return x_unreadable.contains(entity); };
-    return (x_doubts_all || !x_doubted.empty()) &&
+    return (x_doubts_all || !x_doubted.empty()) && !x_are_notices_hidden &&
            std::ranges::none_of(x_defaults | std::views::keys, is_unreadable);
 }
 
@@ -258,7 +271,6 @@ std::set<std::string> KnownConfigs::end_check() {
     for (const std::string& entity : *checked) {
         x_doubted.erase(entity);
     }
-    std::erase_if(*checked, [this](const auto& entity) { return x_gone.erase(entity) > 0; });
     return std::move(*checked);
 }
 

@@ -1,9 +1,10 @@
-// The settings that a broker has read from the coordinators, and the topics for which they are in doubt. Pure.
+// The settings that a broker has read from the coordinators, and the topics for which they are in doubt. It reads nothing itself.
 //
 // A topic's own values and the brokers' defaults are read at different times, so together they may say something that nobody has
 // ordered: a shorter default without the exemption that came before it. Every value is in force at once, but a topic that is in doubt
 // deletes nothing. A change of what a topic keeps puts that topic in doubt, and a change of such a default puts all topics in doubt
 // until a pass has read them again. Doubts end with a check, which reads the defaults once more and finds no such change.
+// A topic without a znode stays in doubt, because Kafka and Millrace create one with every topic.
 #pragma once
 
 #include <cstdint>
@@ -43,8 +44,10 @@ class KnownConfigs {
 
     // Returns false for an answer that says nothing new. An error other than no_node counts as a refusal.
     bool take(const std::string& entity, const zk::Answer<zk::NodeData>& answer);
-    // The topic's znode is no longer listed. That alone is no order to change the settings of a log.
+    // The topic's znode is no longer listed.
     void forget(const std::string& entity);
+    // All topics are in doubt while the ACL of their folder hides the notices of changes.
+    void set_notices_hidden(bool are_hidden);
 
     // The topics and defaults whose znodes are refused or damaged. They cause doubts until they can be read.
     std::vector<std::string> unreadable() const;
@@ -78,6 +81,7 @@ class KnownConfigs {
     bool take_version(const std::string& entity, const Version& version);
     void take_unreadable(const std::string& entity, const Version& version, std::string_view why);
     void doubt(const std::string& entity);
+    void doubt_all();
 
     Observer x_observer;
     // It has every topic that was read, and other entities only if they have settings.
@@ -86,9 +90,9 @@ class KnownConfigs {
     std::map<std::string, Version> x_unreadable;
     bool x_doubts_all = true;
     std::set<std::string> x_doubted;
-    std::set<std::string> x_gone;  // those that are in doubt only because they were forgotten
     std::optional<std::set<std::string>> x_checked;  // while a check can pass
     bool x_needs_pass = false;
+    bool x_are_notices_hidden = false;
 };
 
 }  // namespace millrace::broker::server

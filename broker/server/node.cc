@@ -58,7 +58,7 @@ Node::~Node() {
 
 LogDirectories::Hooks Node::directory_hooks() {
     LogDirectories::Hooks hooks{.events = x_events.sink()};
-    hooks.config_of = [this](const std::string& topic) { return topic_settings(topic).log; };
+    hooks.config_of = [this](const std::string& topic) { return replica_settings(topic).log; };
     hooks.is_assigned = [this](const log::PartitionLog& log) {
         const controller::CachedTopic* topic = x_metadata.topic(log.partition().topic);
         return topic != nullptr && topic->partitions.contains(log.partition().partition.value()) &&
@@ -478,10 +478,9 @@ void Node::metadata_changed() {
 }
 
 void Node::config_changed(const std::string& entity) {
-    constexpr std::string_view kTopics = "topics/";
     x_history.changed();
-    if (entity.starts_with(kTopics)) {
-        const std::string topic = entity.substr(kTopics.size());
+    if (entity.starts_with(kTopicPrefix)) {
+        const std::string topic = entity.substr(kTopicPrefix.size());
         x_links->settings_changed(topic, [&] { apply_topic_settings(topic); });
     } else if (const auto limited = quota::Entity::from_path(entity)) {
         for (const std::string& remark : x_services->quotas.set(*limited, x_configs.of(entity))) {
@@ -532,7 +531,7 @@ void Node::set_broker_config() {
 }
 
 void Node::apply_topic_settings(const std::optional<std::string>& only) {
-    set_replica_configs(*x_services, only, std::bind_front(&Node::topic_settings, this));
+    set_replica_configs(*x_services, only, std::bind_front(&Node::replica_settings, this));
     set_throttle_rates(*x_services);
     if (only) {
         set_throttled_replicas(*x_services, *only, topic_settings(*only));

@@ -141,6 +141,10 @@ class Node {
     void cluster_changed();
     void metadata_changed();
     void config_changed(const std::string& entity);
+    settings::TopicSettings replica_settings(const std::string& topic) const {
+        x_configs.warn_if_missing(topic);
+        return topic_settings(topic);
+    }
     void set_broker_config();
     // To the logs of one topic, or of all.
     void apply_topic_settings(const std::optional<std::string>& only);

@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import json
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -146,6 +147,48 @@ def check_exemption_before_default(rig):
         rig.checks.check("its settings count as soon as it may be read", holds_within(lambda: not records("forbidden")), broker.log_text())
 
 
+def check_unknown_settings(rig):
+    """A topic loses the znode that exempts it from a short retention, and a broker may not read the notice of an exemption."""
+    def records(topic):
+        return kcat(broker, "-C", "-e", "-q", "-t", topic).stdout.split()
+
+    def alter(setting):
+        subprocess.run([pathlib.Path(rig.broker_program).with_name("kafka-configs.sh"), "--bootstrap-server", broker.address, "--alter",
+                        "--topic", "exempt", "--add-config", setting], check=True, capture_output=True, timeout=40)
+
+    def deletes(topic):
+        return kcat(broker, "-P", "-t", topic, data=b"one\n").returncode == 0 and holds_within(lambda: not records(topic))
+
+    with rig.broker("unknown", ["log.retention.check.interval.ms=20", "log.initial.task.delay.ms=0", "log.retention.ms=1"]) as (broker, _):
+        broker.start()
+        rig.make_topic("unknown", "exempt", {"retention.ms": "-1"})
+        for topic in "exempt", "plain":
+            kcat(broker, "-P", "-t", topic, data=b"one\n")
+        broker.stop()
+        rig.client.delete("/unknown/config/topics/exempt")
+        broker.start()
+        rig.checks.check("a short retention deletes records", deletes("plain"), broker.log_text())
+        rig.checks.equal("but not those of a topic whose settings znode is missing", records("exempt"), [b"one"])
+        rig.checks.equal("the log names that znode alone", set(re.findall(r"(\S+) is missing", broker.log_text())), {"/config/topics/exempt"})
+        alter("segment.ms=60000")
+        rig.checks.check("a change of another setting does not bring the default back",
+                         deletes("plain") and records("exempt") == [b"one"], broker.log_text())
+
+        broker.stop()
+        rig.client.set_acls("/unknown/config/changes", [make_acl("world", "anyone", create=True, admin=True)])
+        broker.start()
+        kcat(broker, "-P", "-t", "late", data=b"zero\n")
+        rig.change_settings("unknown", "topics/late", {"retention.ms": "-1"})
+        kcat(broker, "-P", "-t", "late", data=b"one\n")
+        rig.checks.check("the log says that the notices are forbidden", "may not list /config/changes" in broker.log_text(), broker.log_text())
+        rig.client.set_acls("/unknown/config/changes", OPEN_ACL_UNSAFE)
+        rig.checks.check("retention resumes when they are allowed", deletes("plain"), broker.log_text())
+        rig.checks.check("and spares a topic that was exempted meanwhile", b"one" in records("late"), broker.log_text())
+
+        alter("retention.ms=1")
+        rig.checks.check("a retention that is set again counts", holds_within(lambda: not records("exempt")), broker.log_text())
+
+
 def check_changing_default(rig):
     """A default changes faster than the broker can read the topics again."""
     def is_taken():
@@ -274,6 +317,7 @@ def main():
         check_broken_while_loading(rig)
         check_broken_for_a_topic(rig)
         check_exemption_before_default(rig)
+        check_unknown_settings(rig)
         check_changing_default(rig)
         check_retries_end(rig)
         check_slow_line(rig)

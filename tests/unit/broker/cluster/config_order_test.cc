@@ -65,7 +65,7 @@ struct Writer {
             is_exempt = !is_exempt;
             rig.change("topics/t", is_exempt ? kExempt : "");
         }
-        if (!is_exempt && random() % 4 == 0) {
+        if (random() % 4 == 0) {
             rig.tree.erase(kTopic);
         }
     }
@@ -113,7 +113,8 @@ TEST_CASE("the end of an exemption deletes nothing before the longer default is 
     rig.change("topics/t", R"("retention.ms":"-1","segment.ms":"7")");
     rig.change(rig.defaults, R"("log.retention.ms":"-1")");
     rig.change("topics/t", "");
-    if (GENERATE(true, false)) {
+    const bool is_removed = GENERATE(true, false);
+    if (is_removed) {
         rig.tree.erase(kTopic);
         rig.fire("/config/topics");
     }
@@ -121,7 +122,7 @@ TEST_CASE("the end of an exemption deletes nothing before the longer default is 
     rig.fire();
     rig.serve_for(2);
     REQUIRE_FALSE(rig.is_exempt);
-    REQUIRE_FALSE(rig.is_paused);
+    REQUIRE(rig.is_paused == is_removed);
 }
 
 TEST_CASE("a shorter default spares a topic whose notice or znode cannot be read") {
@@ -138,7 +139,7 @@ TEST_CASE("a shorter default spares a topic whose notice or znode cannot be read
     rig.serve_for(2);
     REQUIRE(rig.is_short);
     REQUIRE(rig.configs.of("topics/t").at("min.insync.replicas") == "2");
-    REQUIRE_FALSE(rig.configs.is_in_doubt("topics/other"));
+    REQUIRE(rig.configs.is_in_doubt("topics/other") == (rig.hidden == "/config/changes"));
 
     rig.hidden.clear();
     rig.put(kTopic, exempt);
@@ -147,23 +148,57 @@ TEST_CASE("a shorter default spares a topic whose notice or znode cannot be read
     REQUIRE_FALSE(rig.is_paused);
 }
 
-TEST_CASE("the removal of a topic's znode leaves no log paused, and alone changes no settings") {
+TEST_CASE("a topic whose znode is removed deletes nothing until it has one again") {
     GuardedRig rig;
-    const bool is_damaged = GENERATE(true, false);
-    rig.put(kTopic, is_damaged ? "damaged" : kExempt);
+    rig.put(kTopic, GENERATE(as<std::string>(), "damaged", kExempt));
+    rig.put(std::string(kAll), kShort);
     rig.start();
     rig.tree.erase(kTopic);
-    const bool has_new_defaults = GENERATE(false, true);
-    if (has_new_defaults) {
-        rig.put(std::string(kAll), R"("max.connections":"5")");
-    }
-    rig.fail_once[std::string(kAll)] = zk::ErrorCode::throttled_op;
     rig.fire("/config/topics");
-    REQUIRE(rig.configs.is_in_doubt("topics/t"));
-    rig.serve_for(1);
-    REQUIRE_FALSE(rig.configs.is_in_doubt("topics/t"));
+    REQUIRE(rig.is_exempt);
+    if (GENERATE(true, false)) {
+        rig.attach();
+    }
+    rig.change("brokers/1", R"("log.retention.bytes":"5")");
+    rig.fire();
+    rig.serve_for(2);
+    REQUIRE(rig.is_paused);
+
+    rig.put(kTopic, kExempt);
+    rig.fire("/config/topics");
     REQUIRE_FALSE(rig.is_paused);
-    REQUIRE(rig.is_exempt == !(is_damaged || has_new_defaults));
+}
+
+TEST_CASE("a shorter default spares a new topic that a forbidden listing hides") {
+    GuardedRig rig;
+    rig.start();
+    rig.hidden = "/config/topics";
+    rig.put(kTopic, kExempt);
+    rig.change(rig.defaults, kShort);
+    rig.fire();
+    REQUIRE(rig.is_short);
+    REQUIRE(rig.is_paused);
+}
+
+TEST_CASE("nothing is deleted while the notices of changes are forbidden") {
+    GuardedRig rig;
+    rig.put(kTopic, "");
+    rig.start();
+    rig.hidden = "/config/changes";
+    rig.change("topics/t", kExempt);
+    rig.serve_for(31);
+    REQUIRE(rig.is_paused);
+    rig.change("topics/t", "");
+    rig.serve_for(60);
+    REQUIRE(rig.is_paused);
+
+    rig.hidden.clear();
+    rig.after_answer = [&] {
+        rig.follow();
+        REQUIRE((rig.is_paused || !rig.is_exempt));
+    };
+    rig.serve_for(2);
+    REQUIRE_FALSE(rig.is_paused);
 }
 
 TEST_CASE("nothing is deleted while the defaults cannot be read") {
@@ -265,8 +300,10 @@ TEST_CASE("no order of writes, lost reads and sessions deletes by settings that 
     rig.fire();
     rig.serve_for(3);
     REQUIRE(rig.is_short == writer.is_short);
-    REQUIRE(rig.is_exempt == writer.is_exempt);
-    REQUIRE_FALSE(rig.is_paused);
+    if (rig.tree.contains(kTopic)) {
+        REQUIRE(rig.is_exempt == writer.is_exempt);
+        REQUIRE_FALSE(rig.is_paused);
+    }
 }
 
 TEST_CASE("other defaults and the change of a topic put no other topic in doubt") {
