@@ -170,8 +170,14 @@ class Registry {
 // The source goes on giving out ids that the copy never sees.
 Status run_stages(link::LinkedSites& sites, IdHistory& ids, Registry& source, Registry& copy,
                   int failovers) {
-    TRY(sites.eventually("the source has the topic",
-                         [&] { return sites.source().admin.create_topic(link::kTable, 1); }));
+    // Otherwise the cleaner would rewrite hundreds of segments after each roll of a long run.
+    TRY(sites.eventually("the source has the topic", [&]() -> Status {
+        link::SiteAdmin& admin = sites.source().admin;
+        TRY(admin.create_topic(link::kTable, 1));
+        TRY(admin.set_topic_setting(link::kTable, "segment.bytes",
+                                    std::to_string(200 * std::max(failovers, 5))));
+        return admin.set_topic_setting(link::kTable, "min.cleanable.dirty.ratio", "0.1");
+    }));
     source.start(ids);
     TRY(source.fail_over(failovers - (failovers / 5)));
     TRY(sites.create_link(false));
