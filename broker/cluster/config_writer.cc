@@ -6,8 +6,8 @@
 
 #include "broker/api/call/config_entries.h"
 #include "broker/cluster/coordinator_errors.h"
+#include "broker/cluster/known_configs.h"
 #include "broker/metadata/zk_paths.h"
-#include "broker/settings/keep_records.h"
 #include "broker/settings/topic_values.h"
 #include "lib/base/collections.h"
 #include "lib/base/json.h"
@@ -63,11 +63,8 @@ Result<controller::ConfigMap> changed_config(BytesView stored, const api::Config
 
 // A change of another setting, such as a throttle, is no order to delete by the defaults.
 Bytes data_of_missing_znode(const std::string& entity) {
-    controller::ConfigMap config;
-    if (entity.starts_with(controller::paths::topic_entity(""))) {
-        config.insert_range(settings::kTopicKeepsAll);
-    }
-    return controller::encode_config(config);
+    return controller::encode_config(entity.starts_with(kTopicPrefix) ? unknown_topic_config()
+                                                                      : controller::ConfigMap());
 }
 
 }  // namespace

@@ -128,7 +128,7 @@ void DynamicConfigs::pass(const Loading& loading) {
                   }));
 }
 
-// If the listing is refused, the topics that are not known stay in doubt.
+// If the listing is refused, the topics that are not known keep all their records.
 void DynamicConfigs::list_and_load(const Loading& step) {
     const auto on_names = [this, step, session = std::weak_ptr(x_session)](
                               const zk::Answer<zk::NodeChildren>& answer) {
@@ -148,6 +148,11 @@ void DynamicConfigs::list_and_load(const Loading& step) {
         load_in_parts(std::move(entities), step);
     };
     x_client->get_children(paths::kTopicConfigs, {}, on_names);
+}
+
+const controller::ConfigMap& DynamicConfigs::of(const std::string& entity) const {
+    const bool is_unknown = entity.starts_with(kTopicPrefix) && !x_known.contains(entity);
+    return is_unknown ? unknown_topic_config() : x_known.of(entity);
 }
 
 void DynamicConfigs::warn_if_missing(const std::string& topic) const {

@@ -41,8 +41,8 @@ class DynamicConfigs {
 
     void observe(KnownConfigs::Observer observer) { x_known.observe(std::move(observer)); }
 
-    // Empty when the entity has none.
-    const controller::ConfigMap& of(const std::string& entity) const { return x_known.of(entity); }
+    // Empty when the entity has none, and unknown_topic_config for a topic whose znode is missing or has never been read.
+    const controller::ConfigMap& of(const std::string& entity) const;
     // Whether the settings of this topic may keep fewer records than anybody has ordered; see KnownConfigs.
     bool is_in_doubt(const std::string& entity) const { return x_known.is_in_doubt(entity); }
     // For a topic that has a log on this broker. It says nothing until all topics have been read.

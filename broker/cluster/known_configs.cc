@@ -41,9 +41,9 @@ void stop_deletions(const std::string& entity, std::string_view why,
               "settings of {}: {}; retention and compaction are off for this topic until the "
               "znode {} is corrected",
               entity, why, paths::config(entity));
-    for (const auto& [name, value] : settings::kTopicKeepsAll) {
-        config[name] = value;
-    }
+    config["cleanup.policy"] = "delete";
+    config["retention.bytes"] = "-1";
+    config["retention.ms"] = "-1";
 }
 
 // A value that cannot be read leaves the present one in force, which may be min.insync.replicas.
@@ -101,6 +101,14 @@ Result<controller::ConfigMap> config_in(const zk::Answer<zk::NodeData>& answer) 
 }
 
 }  // namespace
+
+const controller::ConfigMap& unknown_topic_config() {
+    static const controller::ConfigMap kConfig{{"cleanup.policy", "delete"},
+                                               {"retention.bytes", "-1"},
+                                               {"retention.ms", "-1"},
+                                               {"unclean.leader.election.enable", "false"}};
+    return kConfig;
+}
 
 // The coordinators may have been restored, so a zxid of an earlier session proves nothing.
 void KnownConfigs::begin_session(std::int32_t broker_id) {
@@ -235,8 +243,7 @@ bool KnownConfigs::is_refused(const std::string& entity) const {
 }
 
 bool KnownConfigs::is_in_doubt(const std::string& entity) const {
-    return x_doubts_all || x_doubted.contains(entity) || x_unreadable.contains(entity) ||
-           !contains(entity);
+    return x_doubts_all || x_doubted.contains(entity) || x_unreadable.contains(entity);
 }
 
 void KnownConfigs::doubt_all() {

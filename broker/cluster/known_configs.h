@@ -4,7 +4,6 @@
 // ordered: a shorter default without the exemption that came before it. Every value is in force at once, but a topic that is in doubt
 // deletes nothing. A change of what a topic keeps puts that topic in doubt, and a change of such a default puts all topics in doubt
 // until a pass has read them again. Doubts end with a check, which reads the defaults once more and finds no such change.
-// A topic without a znode stays in doubt, because Kafka and Millrace create one with every topic.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +22,10 @@
 namespace millrace::broker::server {
 
 inline constexpr std::string_view kTopicPrefix = "topics/";  // of the entities of topics
+
+// What stands in for the settings of a topic that has no znode, or whose znode has not been read. It loses no records, whatever the
+// defaults are. Kafka and Millrace create a znode with every topic, so a missing one is an accident.
+const controller::ConfigMap& unknown_topic_config();
 
 class KnownConfigs {
  public:

@@ -4,7 +4,6 @@
 
 #include <array>
 #include <string_view>
-#include <utility>
 
 namespace millrace::broker::settings {
 
@@ -22,9 +21,5 @@ inline constexpr std::array<DeletionSetting, 5> kDeletionSettings{{
     {"delete.retention.ms", "log.cleaner.delete.retention.ms", "9223372036854775807"},
     {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", "9223372036854775807"},
 }};
-
-// A topic with these values deletes nothing, whatever the defaults are.
-inline constexpr std::array<std::pair<const char*, const char*>, 3> kTopicKeepsAll{
-    {{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"}}};
 
 }  // namespace millrace::broker::settings

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "broker/acl/nodes.h"
+#include "broker/cluster/known_configs.h"
 #include "broker/cluster/token_nodes.h"
 #include "broker/metadata/zk_paths.h"
 #include "lib/sasl/sealing.h"
@@ -57,12 +58,13 @@ Job<> MetadataExport::read_topic(archive::CutDraft& draft, kafka::Uuid id, std::
         co_return {};
     }
     const auto config = controller::decode_config(data_of(node));
-    if (!config) {
-        // The brokers ignore such a znode too, and a backup must not stop for it.
+    // A backup does not stop for a missing or damaged znode, and keeps the settings that it has.
+    const bool is_known = node && config;
+    if (!is_known && !draft.new_topics().contains(id)) {
         co_return {};
     }
     std::vector<kafka::CutSetting> settings;
-    for (const auto& [key, value] : *config) {
+    for (const auto& [key, value] : is_known ? *config : server::unknown_topic_config()) {
         settings.push_back({to_bytes(key), to_bytes(value)});
     }
     draft.set_settings(id, std::move(settings));

@@ -9,6 +9,7 @@ import sys
 from harness.clients.aged_router import Router
 from harness.servers.aged_processes import flip
 from harness.servers.backup_site import BACKUP, Backups, backed_up, restore_target
+from harness.servers.backup_window import alter_defaults
 from harness.servers.rig import run_parts
 from harness.servers.tiered_site import KEYS, TIERED, Directory, remote_segments, wait
 from harness.waiting import holds_within
@@ -35,6 +36,23 @@ def living_producer(rig):
     rig.checks.equal("the restored topic ends where the original does", site.offset("orders-again-0"), len(KEYS))
     producer.send("orders-again-0", KEYS)
     rig.checks.equal("a producer of the original is not taken for a duplicate", len(site.records("orders-again-0")), 2 * len(KEYS))
+
+
+def missing_settings(rig):
+    """A change of a default makes the backup read the settings of all topics again."""
+    store = Directory(rig.folder / "bucket")
+    site, backups = backed_up(rig, store)
+    place = site.create("table", settings={"cleanup.policy": "compact"})
+    backups.await_cut()
+    site.cluster.shell("delete", "/config/topics/table")
+    alter_defaults(site, "--add-config", "message.max.bytes=2000000")
+    site.write(place, "a record")
+    backups.await_cut()
+    site.kill()
+    target, backups = restore_target(rig, store)
+    backups.restore()
+    restored = target.cluster.shell("get", "/config/topics/table")
+    rig.checks.check("a backup keeps the settings of a topic that has lost their znode", '"compact"' in restored, restored)
 
 
 def third_generation(rig):
@@ -148,7 +166,8 @@ def two_purges(rig):
     rig.checks.check("an id that no cut knows is refused", "knows no deleted topic" in text, text)
 
 
-PARTS = [living_producer, third_generation, without_own_backup, downloaded_segment, lost_segment, two_purges, pin_of_a_failed_restore]
+PARTS = [living_producer, missing_settings, third_generation, without_own_backup, downloaded_segment, lost_segment, two_purges,
+         pin_of_a_failed_restore]
 
 if __name__ == "__main__":
     sys.exit(run_parts("backup_aftermath", PARTS, sys.argv[1], sys.argv[2:]))

@@ -152,9 +152,9 @@ def check_unknown_settings(rig):
     def records(topic):
         return kcat(broker, "-C", "-e", "-q", "-t", topic).stdout.split()
 
-    def alter(setting):
-        subprocess.run([pathlib.Path(rig.broker_program).with_name("kafka-configs.sh"), "--bootstrap-server", broker.address, "--alter",
-                        "--topic", "exempt", "--add-config", setting], check=True, capture_output=True, timeout=40)
+    def configs(*arguments):
+        return subprocess.run([pathlib.Path(rig.broker_program).with_name("kafka-configs.sh"), "--bootstrap-server", broker.address,
+                               "--topic", "exempt", *arguments], check=True, capture_output=True, text=True, timeout=40).stdout
 
     def deletes(topic):
         return kcat(broker, "-P", "-t", topic, data=b"one\n").returncode == 0 and holds_within(lambda: not records(topic))
@@ -170,7 +170,8 @@ def check_unknown_settings(rig):
         rig.checks.check("a short retention deletes records", deletes("plain"), broker.log_text())
         rig.checks.equal("but not those of a topic whose settings znode is missing", records("exempt"), [b"one"])
         rig.checks.equal("the log names that znode alone", set(re.findall(r"(\S+) is missing", broker.log_text())), {"/config/topics/exempt"})
-        alter("segment.ms=60000")
+        rig.checks.check("clients and links see the retention that is in force", " retention.ms=-1 " in configs("--describe"))
+        configs("--alter", "--add-config", "segment.ms=60000")
         rig.checks.check("a change of another setting does not bring the default back",
                          deletes("plain") and records("exempt") == [b"one"], broker.log_text())
 
@@ -185,7 +186,7 @@ def check_unknown_settings(rig):
         rig.checks.check("retention resumes when they are allowed", deletes("plain"), broker.log_text())
         rig.checks.check("and spares a topic that was exempted meanwhile", b"one" in records("late"), broker.log_text())
 
-        alter("retention.ms=1")
+        configs("--alter", "--add-config", "retention.ms=1")
         rig.checks.check("a retention that is set again counts", holds_within(lambda: not records("exempt")), broker.log_text())
 
 

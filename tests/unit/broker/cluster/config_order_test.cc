@@ -121,8 +121,8 @@ TEST_CASE("the end of an exemption deletes nothing before the longer default is 
     rig.fail_once[GENERATE("", "/config/brokers/<default>")] = zk::ErrorCode::throttled_op;
     rig.fire();
     rig.serve_for(2);
-    REQUIRE_FALSE(rig.is_exempt);
-    REQUIRE(rig.is_paused == is_removed);
+    REQUIRE(rig.is_exempt == is_removed);
+    REQUIRE_FALSE(rig.is_paused);
 }
 
 TEST_CASE("a shorter default spares a topic whose notice or znode cannot be read") {
@@ -162,11 +162,13 @@ TEST_CASE("a topic whose znode is removed deletes nothing until it has one again
     rig.change("brokers/1", R"("log.retention.bytes":"5")");
     rig.fire();
     rig.serve_for(2);
-    REQUIRE(rig.is_paused);
+    REQUIRE(rig.is_exempt);
 
-    rig.put(kTopic, kExempt);
+    rig.after_answer = nullptr;
+    rig.put(kTopic, "");
     rig.fire("/config/topics");
-    REQUIRE_FALSE(rig.is_paused);
+    REQUIRE(rig.configs.of("topics/t").empty());
+    REQUIRE_FALSE(rig.configs.is_in_doubt("topics/t"));
 }
 
 TEST_CASE("a shorter default spares a new topic that a forbidden listing hides") {
@@ -177,7 +179,7 @@ TEST_CASE("a shorter default spares a new topic that a forbidden listing hides")
     rig.change(rig.defaults, kShort);
     rig.fire();
     REQUIRE(rig.is_short);
-    REQUIRE(rig.is_paused);
+    REQUIRE(rig.is_exempt);
 }
 
 TEST_CASE("nothing is deleted while the notices of changes are forbidden") {
@@ -300,10 +302,8 @@ TEST_CASE("no order of writes, lost reads and sessions deletes by settings that 
     rig.fire();
     rig.serve_for(3);
     REQUIRE(rig.is_short == writer.is_short);
-    if (rig.tree.contains(kTopic)) {
-        REQUIRE(rig.is_exempt == writer.is_exempt);
-        REQUIRE_FALSE(rig.is_paused);
-    }
+    REQUIRE(rig.is_exempt == (writer.is_exempt || !rig.tree.contains(kTopic)));
+    REQUIRE_FALSE(rig.is_paused);
 }
 
 TEST_CASE("other defaults and the change of a topic put no other topic in doubt") {

@@ -165,7 +165,7 @@ TEST_CASE("the list of topics says which settings are read and which are forgott
     rig.put("/config/topics/comes", R"("retention.ms":"3")");
     rig.fire("/config/topics");
     REQUIRE(rig.changed == std::vector<std::string>(2, "topics/comes"));  // read, and checked
-    REQUIRE(rig.configs.of("topics/goes").empty());
+    REQUIRE(rig.configs.of("topics/goes") == unknown_topic_config());
     REQUIRE(rig.configs.of("topics/stays").size() == 1);
 
     rig.put("/config/topics/goes", R"("retention.ms":"4")");
