@@ -13,8 +13,11 @@ using zk::OpCode;
 // Nothing is written while a leader hands over; an election is quicker then.
 constexpr Duration kHandOverMax = 1s;
 
-tree::SessionOwner owner_of(zab::LearnerId learner) {
-    return tree::SessionOwner{std::to_underlying(learner)};  // from 1 on
+// Each observer behind a follower is an owner of its own (zab::Route). Otherwise a write that is late
+// on its way through one could be committed after those that its client has since sent through another.
+tree::SessionOwner owner_of(zab::LearnerId learner, const zab::Packet& packet) {
+    const auto route = static_cast<std::uint32_t>(packet.zxid);
+    return tree::SessionOwner{std::to_underlying(learner) << 32 | route};  // learners count from 1
 }
 
 }  // namespace
@@ -136,7 +139,8 @@ Status LeaderRole::forwarded(zab::LearnerId learner, const zab::Packet& packet) 
     }
     for (const zab::HeardSession& heard : TRY(zab::decode_heard_sessions(packet.data))) {
         if (packet.type == PacketType::revalidate) {
-            const bool lives = x_server->take_up(heard.session, heard.timeout, owner_of(learner));
+            const bool lives =
+                x_server->take_up(heard.session, heard.timeout, owner_of(learner, packet));
             // What the session has written before is applied there first.
             x_server->when_applied([this, learner, session = heard.session, lives] {
                 x_leader.learners().answer_session(learner, {.session = session, .lives = lives});
@@ -165,7 +169,7 @@ Status LeaderRole::ordered(zab::LearnerId learner, const zab::Packet& packet) {
         if (!in.ok()) {
             return fail(Errc::malformed, "a new session without a timeout");
         }
-        x_server->begin_session(request.session, timeout_ms, owner_of(learner));
+        x_server->begin_session(request.session, timeout_ms, owner_of(learner, packet));
         return {};
     }
     if (op == OpCode::close_session) {
@@ -183,7 +187,7 @@ Status LeaderRole::ordered(zab::LearnerId learner, const zab::Packet& packet) {
                      .op = op,
                      .body = request.body,
                      .who = x_identities},
-                    owner_of(learner));
+                    owner_of(learner, packet));
     return {};
 }
 

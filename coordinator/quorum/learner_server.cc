@@ -52,15 +52,16 @@ void LearnerServer::forward(const zab::ForwardedRequest& request, const tree::Id
     for (const tree::Identity& identity : who) {
         x_identities.push_back({identity.scheme, identity.id});
     }
-    forward(request, x_identities, {});
+    forward(request, x_identities, zab::Route::direct, {});
 }
 
 void LearnerServer::forward(const zab::ForwardedRequest& request,
-                            const std::vector<zk::Id>& identities, std::function<void()> synced) {
+                            const std::vector<zk::Id>& identities, zab::Route route,
+                            std::function<void()> synced) {
     if (request.type == static_cast<std::int32_t>(OpCode::sync)) {
         x_syncs.push_back(std::move(synced));
     }
-    x_learner.forward(request, identities);
+    x_learner.forward(request, identities, route);
     x_has_output();
 }
 
@@ -106,14 +107,14 @@ void LearnerServer::resume_session(std::int64_t session, std::int32_t timeout_ms
         x_clients.session_checked(connection, true);
         return;
     }
-    check_session({session, timeout_ms},
+    check_session({session, timeout_ms}, zab::Route::direct,
                   [this, connection](bool lives) { x_clients.session_checked(connection, lives); });
 }
 
-void LearnerServer::check_session(const zab::HeardSession& session,
+void LearnerServer::check_session(const zab::HeardSession& session, zab::Route route,
                                   std::function<void(bool lives)> then) {
     x_checks.push_back({session.session, std::move(then)});
-    x_learner.ask_session(session);
+    x_learner.ask_session(session, route);
     x_has_output();
 }
 
@@ -139,7 +140,7 @@ void LearnerServer::sync(std::int64_t session, std::int32_t cxid, tree::WatcherI
              .cxid = cxid,
              .type = static_cast<std::int32_t>(OpCode::sync),
              .body = {}},
-            {}, [this, connection] { x_clients.synced(connection); });
+            {}, zab::Route::direct, [this, connection] { x_clients.synced(connection); });
 }
 
 void LearnerServer::sync_passed() {

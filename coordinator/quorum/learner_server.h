@@ -38,8 +38,9 @@ class LearnerServer final : public RequestProcessor {
     // --- of clients of observers that this follower serves
     // synced: a sync is answered; not called for other requests.
     void forward(const zab::ForwardedRequest& request, const std::vector<zk::Id>& identities,
-                 std::function<void()> synced);
-    void check_session(const zab::HeardSession& session, std::function<void(bool lives)> then);
+                 zab::Route route, std::function<void()> synced);
+    void check_session(const zab::HeardSession& session, zab::Route route,
+                       std::function<void(bool lives)> then);
 
     // --- from the leader
     void sync_passed();

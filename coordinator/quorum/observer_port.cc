@@ -73,6 +73,7 @@ void ObserverPort::review_keeper() {
 }
 
 Status ObserverPort::forwarded(zab::LearnerId observer, const zab::Packet& packet) {
+    const auto route = static_cast<zab::Route>(observer);
     if (packet.type == PacketType::request) {
         const auto request = TRY(zab::ForwardedRequest::decode(packet.data));
         if (request.type == static_cast<std::int32_t>(zk::OpCode::create_session) &&
@@ -80,7 +81,7 @@ Status ObserverPort::forwarded(zab::LearnerId observer, const zab::Packet& packe
             // The leader would leave this server for it, with all its clients.
             return fail(Errc::malformed, "a new session without a timeout");
         }
-        x_server.forward(request, packet.identities.value_or(std::vector<zk::Id>()),
+        x_server.forward(request, packet.identities.value_or(std::vector<zk::Id>()), route,
                          x_life.guard([this, observer] {
                              x_master.observers().pass_sync(observer);
                              x_port.plan_flush();
@@ -92,7 +93,7 @@ Status ObserverPort::forwarded(zab::LearnerId observer, const zab::Packet& packe
             x_server.touch(heard.session);
             continue;
         }
-        x_server.check_session(heard, x_life.guard([this, observer, heard](bool lives) {
+        x_server.check_session(heard, route, x_life.guard([this, observer, heard](bool lives) {
             x_master.observers().answer_session(observer,
                                                 {.session = heard.session, .lives = lives});
             x_port.plan_flush();

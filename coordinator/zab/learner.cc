@@ -12,8 +12,6 @@
 namespace millrace::coordinator::zab {
 namespace {
 
-constexpr std::int64_t kNoZxid = -1;  // of requests
-
 // What a learner expects in each State, for errors.
 constexpr std::array<std::string_view, 10> kExpectations = {
     "no more",
@@ -429,15 +427,17 @@ void Learner::answer_ping(std::span<const HeardSession> heard) {
     end_packet(x_out, packet);
 }
 
-void Learner::forward(const ForwardedRequest& request, const std::vector<zk::Id>& identities) {
-    const std::size_t packet = begin_packet(x_out, PacketType::request, kNoZxid);
+void Learner::forward(const ForwardedRequest& request, const std::vector<zk::Id>& identities,
+                      Route route) {
+    const std::size_t packet = begin_packet(x_out, PacketType::request, std::to_underlying(route));
     request.encode(x_out);
     end_packet(x_out, packet, &identities);
     x_syncs += request.type == static_cast<std::int32_t>(zk::OpCode::sync) ? 1 : 0;
 }
 
-void Learner::ask_session(const HeardSession& session) {
-    const std::size_t packet = begin_packet(x_out, PacketType::revalidate, kNoZxid);
+void Learner::ask_session(const HeardSession& session, Route route) {
+    const std::size_t packet =
+        begin_packet(x_out, PacketType::revalidate, std::to_underlying(route));
     session.encode(x_out);
     end_packet(x_out, packet);
 }

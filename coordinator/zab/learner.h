@@ -89,8 +89,9 @@ class Learner {
     // --- on behalf of clients, while it serves
     void answer_ping(std::span<const HeardSession> heard);
     // A write, a sync, a session that begins or ends. The outcome comes as a transaction, or as sync_passed.
-    void forward(const ForwardedRequest& request, const std::vector<zk::Id>& identities);
-    void ask_session(const HeardSession& session);
+    void forward(const ForwardedRequest& request, const std::vector<zk::Id>& identities,
+                 Route route = Route::direct);
+    void ask_session(const HeardSession& session, Route route = Route::direct);
 
     // Bytes for the leader since the last call.
     Bytes take_output() { return x_out.take(); }

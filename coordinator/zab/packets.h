@@ -110,6 +110,10 @@ struct SessionAnswer {
     static Result<SessionAnswer> decode(BytesView data);
 };
 
+// How a client reaches the learner that sends a REQUEST or REVALIDATE: directly, or through the observer with this connection number.
+// It travels in the packet's zxid, which Java sets to -1 and never reads.
+enum class Route : std::int64_t { direct = -1 };
+
 // Data of REQUEST.
 struct ForwardedRequest {
     std::int64_t session = 0;

@@ -96,6 +96,9 @@ foreach(leader ours java java-3.8)
     ${followers},${leader},${leader},ours:observer,java:observer,java-3.8:observer)
 endforeach()
 millrace_interop_test(ensemble_observers.masters 300 FOREIGN LONG ${COORDINATOR} ours,ours,java,ours:observer,java:observer masters)
+# Two of the three observers share a follower.
+millrace_interop_test(ensemble_observers.our_masters 300 FOREIGN LONG ${COORDINATOR}
+  ours,ours,ours,ours:observer,ours:observer,java:observer masters)
 millrace_interop_test(ensemble_keeper 90 ${COORDINATOR})
 millrace_interop_test(ensemble_keeper.java 240 FOREIGN LONG ${COORDINATOR} java)
 millrace_interop_test(ensemble_keeper.masters 90 LONG ${COORDINATOR} masters)

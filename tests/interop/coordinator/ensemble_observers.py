@@ -5,6 +5,7 @@ server is killed meanwhile. An observer never helps to a quorum.
 Usage: ensemble_observers.py COORDINATOR [KINDS] [masters]. KINDS are members as tests/harness/ensemble.py knows them; masters: followers
 serve the observers in place of the leader. Exit 77 (skipped) without a JDK or Maven.
 """
+import itertools
 import re
 import sys
 from functools import partial
@@ -13,7 +14,7 @@ from harness.ensemble import Ensemble
 from harness.free_port import free_port
 from harness.kafka_servers import Checks
 from harness.waiting import holds_within
-from harness.zk_client import CREATE, EPHEMERAL, EXISTS, GET, NO_NODE, SET, SYNC, Client, create, read, set_data, text, word
+from harness.zk_client import CREATE, EPHEMERAL, EXISTS, GET, NO_NODE, SESSION_MOVED, SET, SYNC, Client, create, read, set_data, text, word
 from harness.zk_workload import Workload
 
 MEMBERS = "ours,ours,java,ours:observer,java:observer"
@@ -38,6 +39,22 @@ def serves(leader, observer, checks):
     checks.equal("its client has an ephemeral node", writer.ask(EXISTS, read(f"{path}-lives"))[1], 0)
     writer.socket.close()
     return f"{path}-lives"
+
+
+def moves(ensemble, checks):
+    """A write that arrives through the server that a session has left does not overwrite a later one."""
+    for left, taken in itertools.permutations(ensemble, 2):
+        with Client(left.endpoint) as former, Client(taken.endpoint) as present:
+            _, session, password = former.open()
+            path = f"/moved-{session:x}"
+            present.open(session=session, password=password)
+            present.ask(CREATE, create(path, "later"))
+            former.xid = 100  # servers tell the requests of a session apart by their xid
+            refusal = former.ask(SET, set_data(path, "earlier"))
+            checks.check(f"{left} refuses a session that has moved to {taken}", refusal is None or refusal[1] == SESSION_MOVED, refusal)
+            present.ask(SYNC, text(path))
+            found = present.ask(GET, read(path))
+            checks.check("and the later write stays", found and b"later" in found[2], found)
 
 
 def voters(ensemble):
@@ -106,6 +123,8 @@ def main(coordinator, kinds=MEMBERS, masters=None):
         leader = ensemble.start()
         at_the_leader = int(re.search(r"zk_synced_observers\t(\d+)", word(leader.endpoint, "mntr")).group(1))
         checks.equal(f"observers that {leader} serves", at_the_leader, 0 if masters else len(observers))
+        if not masters or all(member.kind == "ours" for member in voters(ensemble)):  # Java has one owner for a master and its observers
+            moves(ensemble, checks)
         ensemble.go_through(checks, partial(under_each_leader, ensemble, observers, checks), partial(kills, ensemble, observers, checks),
                             partial(no_quorum, ensemble, checks))
     return checks.exit_code()
