@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "broker/log/partition/local_part.h"
 #include "tests/support/log_reader.h"
 
 namespace millrace::sim {
 
+using broker::log::MirrorRole;
 using broker::replica::Partition;
 
 void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet& held,
@@ -16,14 +19,18 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
     for (Partition* partition : held.all()) {
         const broker::log::PartitionLog& log = partition->log();
         const auto topic_id = log.topic_id();
-        if (!topic_id || !log.config().has_bucket) {
+        const MirrorRole role = log.config().mirror;
+        const bool keeps_whole_batches = role != MirrorRole::none && role != MirrorRole::restoring;
+        if (!topic_id || !(log.config().has_bucket || keeps_whole_batches)) {
             continue;
         }
         const Key key{*topic_id, partition->id().partition.value()};
         Replica now{partition->leadership().leader_epoch, log.log_start_offset(),
                     log.high_watermark(), log.log_end_offset()};
         if (partition->leads()) {
-            x_first_starts.try_emplace({key, now.leader_epoch}, now.start);
+            std::int64_t& lowest =
+                x_lowest_starts.try_emplace({key, now.leader_epoch}, now.start).first->second;
+            lowest = std::min(lowest, now.start);
         }
         if (const auto found = earlier.find(key); found != earlier.end()) {
             const Replica& before = found->second;
@@ -31,7 +38,7 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
             if (now.start < before.start && !rewinding.contains(partition->id().topic)) {
                 ++x_falls[{key, machine}];
                 if (const auto fault = fault_of_fall(key, before, *partition);
-                    !fault.empty() && !has_begun_inside_batch(machine, before, partition->log())) {
+                    !fault.empty() && !has_begun_inside_batch(machine, key, before, *partition)) {
                     x_world.violation(fmt::format(
                         "the start of {} fell from {} to {} on {}, but {}",
                         partition->id().to_string(), before.start, now.start, machine, fault));
@@ -49,9 +56,10 @@ int TieredStarts::falls(const std::string& machine, const Partition& partition) 
     return found == x_falls.end() ? 0 : found->second;
 }
 
-bool TieredStarts::has_begun_inside_batch(const std::string& machine, const Replica& before,
-                                          broker::log::PartitionLog& log) const {
-    using enum broker::log::MirrorRole;
+bool TieredStarts::has_begun_inside_batch(const std::string& machine, const Key& key,
+                                          const Replica& before, Partition& partition) const {
+    broker::log::PartitionLog& log = partition.log();
+    using enum MirrorRole;
     if (log.config().mirror == none || before.start != before.end) {
         return false;
     }
@@ -67,7 +75,12 @@ bool TieredStarts::has_begun_inside_batch(const std::string& machine, const Repl
                                                     .whole_batch_min = true});
         end_of_first_batch = first && first->size > 0 ? first->end_offset : -1;
     });
-    return end_of_first_batch > before.start;
+    return end_of_first_batch > before.start && had_leader_start(key, partition);
+}
+
+bool TieredStarts::had_leader_start(const Key& key, const Partition& partition) const {
+    const auto lowest = x_lowest_starts.find({key, partition.leadership().leader_epoch});
+    return lowest != x_lowest_starts.end() && partition.log().log_start_offset() >= lowest->second;
 }
 
 std::string_view TieredStarts::fault_of_fall(const Key& key, const Replica& before,
@@ -81,8 +94,7 @@ std::string_view TieredStarts::fault_of_fall(const Key& key, const Replica& befo
     if (before.start_epoch >= epoch) {
         return "it had already changed in this leader epoch";
     }
-    const auto leaders_start = x_first_starts.find({key, epoch});
-    if (leaders_start == x_first_starts.end() || log.log_start_offset() < leaders_start->second) {
+    if (!had_leader_start(key, partition)) {
         return "the leader's start was never that low";
     }
     return {};

@@ -1,7 +1,7 @@
 // A follower that begins from the bucket drops its log and takes its leader's start, as in Kafka.
 // That start is lower if the follower raised its own as a deposed leader. An empty mirror whose
 // start lies inside the first batch that it copies begins with that whole batch. This class reports
-// every other fall of a log start on a running broker that has a bucket.
+// every other fall of a log start on a running broker, if the log is a mirror or has a bucket.
 #pragma once
 
 #include <cstdint>
@@ -40,16 +40,18 @@ class TieredStarts {
             -1;  // the leader epoch in which the start last changed, if known
     };
 
-    bool has_begun_inside_batch(const std::string& machine, const Replica& before,
-                                broker::log::PartitionLog& log) const;
+    bool has_begun_inside_batch(const std::string& machine, const Key& key, const Replica& before,
+                                broker::replica::Partition& partition) const;
+    // Whether the leader of this epoch has had a start as low as that of the replica.
+    bool had_leader_start(const Key& key, const broker::replica::Partition& partition) const;
     // Says what is wrong with the fall of the start, or nothing.
     std::string_view fault_of_fall(const Key& key, const Replica& before,
                                    const broker::replica::Partition& partition) const;
 
     World& x_world;
-    std::map<std::string, std::map<Key, Replica>> x_replicas;             // by machine
-    std::map<std::pair<Key, std::int32_t>, std::int64_t> x_first_starts;  // by leader epoch
-    std::map<std::pair<Key, std::string>, int> x_falls;                   // by machine
+    std::map<std::string, std::map<Key, Replica>> x_replicas;              // by machine
+    std::map<std::pair<Key, std::int32_t>, std::int64_t> x_lowest_starts;  // of each epoch's leader
+    std::map<std::pair<Key, std::string>, int> x_falls;                    // by machine
 };
 
 }  // namespace millrace::sim
