@@ -158,11 +158,12 @@ const controller::ConfigMap& DynamicConfigs::of(const std::string& entity) const
 void DynamicConfigs::warn_if_missing(const std::string& topic) const {
     const std::string entity = paths::topic_entity(topic);
     if (!x_known.doubts_all() && !x_known.contains(entity) && !x_known.is_refused(entity)) {
-        log_limited(LogLevel::warning, "config", x_loop.now(),
-                    "the znode {} is missing; retention, compaction and automatic unclean "
-                    "elections are off for this topic until you set its cleanup.policy, "
-                    "retention.ms and retention.bytes again",
-                    paths::config(entity));
+        log_limited(
+            LogLevel::warning, "config", x_loop.now(),
+            "the znode {} is missing; retention, compaction and automatic unclean "
+            "elections are off for this topic. Set its cleanup.policy again first, and then "
+            "retention.ms, retention.bytes and unclean.leader.election.enable",
+            paths::config(entity));
     }
 }
 
