@@ -247,6 +247,12 @@ bool are_ordered(const std::vector<Piece>& pieces, std::int64_t end_offset) {
 
 }  // namespace
 
+std::int64_t compaction_count(std::int64_t& begun, Random& random) {
+    constexpr std::int64_t kCountMin = std::int64_t{1} << 40;
+    begun += begun < kCountMin ? random.between(kCountMin, INT64_MAX / 2) : 0;
+    return begun;
+}
+
 bool is_current(const Image& image, const Position& position) {
     const bool has_same_tier =
         position.tier_epoch < 0 ||

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/backup/format/cut.h"
+#include "lib/base/random.h"
 
 namespace millrace::broker::archive {
 
@@ -26,6 +27,11 @@ struct BatchEnd {
     std::int32_t epoch = -1;
     std::uint32_t crc = 0;
 };
+
+// Returns CutReader::compactions for a log that has begun this many. The count begins anew when a log
+// is opened, which need not change its leader epoch. It is therefore moved to a random place, so that
+// no count of an earlier opening comes again.
+std::int64_t compaction_count(std::int64_t& begun, Random& random);
 
 // Whether the image is already that of this position.
 bool is_current(const Image& image, const Position& position);

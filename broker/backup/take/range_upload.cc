@@ -13,7 +13,6 @@ using archive::UploadOrder;
 using archive::UploadResult;
 
 constexpr std::int64_t kCleanerLimitMillis = 300'000;
-constexpr std::int64_t kCompactionCountMin = std::int64_t{1} << 40;
 constexpr const char* kTierLoss =
     ", and tiered storage has lost some of them. The backup takes no new records there until you "
     "restore the lost object, or delete the records up to the next one";
@@ -26,14 +25,6 @@ std::int64_t horizon_of(const log::PartitionLog& log) {
 bool may_be_compacted(const log::PartitionLog& log) {
     return log.config().cleanup_compact || horizon_of(log) > 0 ||
            log.config().mirror != log::MirrorRole::none;
-}
-
-// The count begins anew when a log is opened, which need not change its leader epoch. It is therefore
-// moved to a random place, so that no count of an earlier opening comes again.
-std::int64_t compaction_count(log::PartitionLog& log, Random& random) {
-    std::int64_t& count = log.compactions().begun;
-    count += count < kCompactionCountMin ? random.between(kCompactionCountMin, INT64_MAX / 2) : 0;
-    return count;
 }
 
 // Whether the log has the epoch of the last uploaded record at its offset. Deleted records that a
@@ -268,7 +259,9 @@ Job<UploadResult> RangeUpload::run() {
             x_result.tier.end_offset < x_order.from &&
             (x_result.has_tier || !(log.config().is_tiered() || log.has_remote_part()));
         x_result.horizon = horizon_of(log);
-        x_result.read_by = {x_order.leader_epoch, compaction_count(log, x_context.loop().random())};
+        x_result.read_by = {
+            x_order.leader_epoch,
+            archive::compaction_count(log.compactions().begun, x_context.loop().random())};
     } else if (after) {
         (*after)->log().compactions().limit = before;
     } else {

@@ -43,6 +43,11 @@ void TieredStarts::look(const std::string& machine, broker::replica::ReplicaSet&
                         "the start of {} fell from {} to {} on {}, but {}",
                         partition->id().to_string(), before.start, now.start, machine, fault));
                 }
+            } else if (partition->follows() && log.ends().first_segment > before.end &&
+                       now.start < log.ends().first_segment && !had_leader_start(key, *partition)) {
+                x_world.violation(fmt::format(
+                    "{} began from the bucket on {} with the start {}, below that of its leader",
+                    partition->id().to_string(), machine, now.start));
             }
         }
         replicas.emplace(key, now);

@@ -1,6 +1,7 @@
 // What clients and coordinators get from a damaged log, and how its leader hands over.
 #include <catch2/catch.hpp>
 
+#include "broker/controller/log_comparison.h"
 #include "broker/drivers/coordinator_logs.h"
 #include "broker/replica/hand_over.h"
 #include "lib/kafka/message_set.h"
@@ -176,6 +177,24 @@ TEST_CASE("A leader hands over only when a follower has all its records", "[dama
     REQUIRE_FALSE(world.partition().can_hand_over());
     REQUIRE(reports == 2);
     REQUIRE(world.append() == ErrorCode::none);
+}
+
+TEST_CASE("Before an election a replica with a damaged tail offers only its committed records",
+          "[damage]") {
+    World world({kLoneBrokerId, 2});
+    world.partition().fetched(2, 6);
+    const bool is_damaged = GENERATE(false, true);
+    world.set_last_byte(4, std::byte(is_damaged ? 9 : 0));
+    REQUIRE(world.fetch(4, 12).first ==
+            (is_damaged ? ErrorCode::corrupt_message : ErrorCode::none));
+    REQUIRE(world.partition().apply({.leader = -1,
+                                     .leader_epoch = 5,
+                                     .partition_epoch = 5,
+                                     .isr = {kLoneBrokerId, 2},
+                                     .replicas = {kLoneBrokerId, 2}}));
+    kafka::OffsetForLeaderEpochRequest query;
+    query.topics.push_back({"t", {{0, 5, controller::kUsableEndEpoch}}});
+    REQUIRE(world.ask(query, 3)->topics.at(0).partitions.at(0).end_offset == (is_damaged ? 6 : 10));
 }
 
 }  // namespace damage_test

@@ -342,4 +342,15 @@ TEST_CASE("A topic that is gone is remembered with its last cut") {
     REQUIRE(second.cut().departures.at(0).last_number == 7);
 }
 
+TEST_CASE("The count of compactions changes with each compaction and each opening of the log") {
+    Random random(1);
+    std::int64_t begun = 3;
+    const std::int64_t first = compaction_count(begun, random);
+    REQUIRE(compaction_count(begun, random) == first);
+    ++begun;
+    REQUIRE(compaction_count(begun, random) != first);
+    begun = 3;  // the log is opened again, and compacted as often as before
+    REQUIRE(compaction_count(begun, random) != first);
+}
+
 }  // namespace image_rules_test
