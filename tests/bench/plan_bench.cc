@@ -1,8 +1,10 @@
 // A rebalance plan for 100 brokers and 200,000 replicas. The memory includes the snapshot.
 // Prints a line for each figure: its name, a tab, the number.
 #include <fmt/format.h>
-#include <sys/resource.h>
 
+#include <fstream>
+
+#include "lib/base/check.h"
 #include "lib/runtime/processors.h"
 #include "tests/support/skewed_cluster.h"
 
@@ -39,6 +41,18 @@ Plan timed_plan(std::string_view name, const Snapshot& snapshot) {
     return made;
 }
 
+// getrusage() cannot be used, because its peak includes that of the process which started this one.
+std::uint64_t peak_resident_mebibytes() {
+    std::ifstream status("/proc/self/status");
+    std::string word;
+    while (status >> word && word != "VmHWM:") {
+    }
+    std::uint64_t kibibytes = 0;
+    status >> kibibytes;
+    CHECK(kibibytes > 0);
+    return kibibytes / 1024;
+}
+
 void measure() {
     timed_plan("plan with hot keys, CPU s", large_cluster(true));
     Snapshot snapshot = large_cluster(false);
@@ -49,9 +63,7 @@ void measure() {
                second.moves.size());
     fmt::print("busiest broker to the mean\t{:.3f}\n",
                testing::busiest_to_mean(first.brokers_after));
-    rusage usage{};
-    getrusage(RUSAGE_SELF, &usage);
-    fmt::print("peak RSS MiB\t{}\n", usage.ru_maxrss / 1024);
+    fmt::print("peak RSS MiB\t{}\n", peak_resident_mebibytes());
 }
 
 }  // namespace

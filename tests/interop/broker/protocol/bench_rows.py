@@ -1,6 +1,7 @@
 """Runs some rows of the benchmark for a moment, and checks that its load client reports stalls and errors. Usage: bench_rows.py BIN"""
 import concurrent.futures
 import json
+import mmap
 import os
 import pathlib
 import socket
@@ -21,6 +22,7 @@ LIMITED, REGISTRY = "limited bandwidth, batches of 16 KiB", "registry, 100,000 s
 # A Produce request for t-0, whose batch is a header without a producer id.
 REQUEST = struct.pack(">ihhihhhiih1siii", 98, 0, 7, 0, 0, -1, -1, 1000, 1, 1, b"t", 1, 0, 61) + b"\xff" * 61
 STALL_SECONDS = 0.2
+PARENT_MEBIBYTES = 512
 
 
 def load_on_mock(program, error_code):
@@ -60,6 +62,14 @@ def check_proxy(checks):
             client.close()
             checks.equal("the proxy passes the end of a connection on", server.recv(1), b"")
         checks.equal("it does not count that as a request", proxy.request_lines, [b"GET / HTTP/1.1"])
+
+
+def check_plan_memory(checks, program):
+    """Earlier rows make the benchmark's own process large, and it then starts this program."""
+    mmap.mmap(-1, PARENT_MEBIBYTES << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+    printed = subprocess.run([program], stdout=subprocess.PIPE, text=True, check=True).stdout
+    peak = float(dict(line.split("\t") for line in printed.splitlines())["peak RSS MiB"])
+    checks.check("the planner's memory does not include that of the benchmark", 0 < peak < PARENT_MEBIBYTES, peak)
 
 
 def run_rows(checks, binaries, titles, *options):
@@ -112,6 +122,7 @@ def main():
     binaries, checks = pathlib.Path(sys.argv[1]).absolute(), Checks("bench_rows")
     check_client(checks, binaries.parent / "tests/produce_load")
     check_proxy(checks)
+    check_plan_memory(checks, binaries.parent / "tests/plan_bench")
     check_rows(checks, binaries)
     check_baseline(checks, binaries)
     return checks.exit_code()
