@@ -66,8 +66,8 @@ def check_proxy(checks):
 
 def check_plan_memory(checks, program):
     """Earlier rows make the benchmark's own process large, and it then starts this program."""
-    mmap.mmap(-1, PARENT_MEBIBYTES << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
-    printed = subprocess.run([program], stdout=subprocess.PIPE, text=True, check=True).stdout
+    with mmap.mmap(-1, PARENT_MEBIBYTES << 20, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE):
+        printed = subprocess.run([program], stdout=subprocess.PIPE, text=True, check=True).stdout
     peak = float(dict(line.split("\t") for line in printed.splitlines())["peak RSS MiB"])
     checks.check("the planner's memory does not include that of the benchmark", 0 < peak < PARENT_MEBIBYTES, peak)
 
